@@ -1,11 +1,12 @@
 // Package mesh assembles an appliance and owns the lifetimes of its parts.
-// Calls run in one direction, from the top of this list to the bottom:
+// Imports point from the top of this list to the bottom:
 //
-//	api, web, metrics, alert          resolve names and format answers
-//	internal/text                     turn values into sentences
-//	internal/commands                 services, one job each
-//	internal/replication              the two sides of a run, the guard and the vaults
-//	internal/facts                    which shares and copies exist where, and pure decisions about them
-//	internal/support                  events, long jobs, requests to members and the clock
-//	runs, plan, pools, peers, member  live runs, schedules, disks, other appliances, membership
+//	web, api     resolve names, and answer with pages or JSON
+//	text         renders sentences from values
+//	commands     carries out what an owner asks for
+//	replication  runs, the guard and places
+//	facts        records, settings, health and the next step
+//	alert        channels and delivery
+//	cluster      members, peers, gossip and discovery
+//	core         pools, plans, events, operations and the types of the API
 package mesh

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/api/metrics"
 	"btrmesh/mesh/core/control"
 )
@@ -11,12 +12,12 @@ import (
 // testAlerts sends a test alert. It fails unless there is a channel and every channel accepts the alert.
 func (n *Node) testAlerts(ctx context.Context, _ control.None) ([]string, error) {
 	delivered, err := n.alerts.Test(ctx)
-	var failure *control.Error
+	var failure *problem.Error
 	switch {
 	case err != nil:
-		failure = control.Errorf(control.CodeInternal, "the test alert failed: %v.", err)
+		failure = problem.Errorf(problem.CodeInternal, "the test alert failed: %v.", err)
 	case len(delivered) == 0:
-		return nil, control.Usage("no alerts are configured.").Hint("sudo btrmesh alert add ntfy")
+		return nil, problem.Usage("no alerts are configured.").Hint("sudo btrmesh alert add ntfy")
 	default:
 		return delivered, nil
 	}

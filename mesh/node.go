@@ -143,7 +143,8 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.alerts = &alert.Teller{
 		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Causes: n.services.Warnings.Problems,
 		Stale: n.services.Warnings.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log, Now: n.now,
-		Link: func() string { return n.web.RemoteURL() }, Names: n.services.View.Glossary,
+		Link:   func() string { return n.web.RemoteURL() },
+		Reword: func(text string) string { return n.services.View.Glossary().ForTerminal(text) },
 	}
 	n.api = api.Over(api.Engine{
 		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: n.setName,

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/files/browse"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/vaultpool"
@@ -47,7 +48,7 @@ func ReadVault(ctx context.Context, access control.AddVault, askKey func() (stri
 	}
 	b := visit.Backup()
 	for _, gap := range visit.InheritedGaps() {
-		b.Gaps = append(b.Gaps, control.Silence{Appliance: string(b.Kind), Pool: b.Location, Reason: gap.Reason, Incomplete: true})
+		b.Gaps = append(b.Gaps, problem.Silence{Appliance: string(b.Kind), Pool: b.Location, Reason: gap.Reason, Incomplete: true})
 	}
 	return b, nil
 }

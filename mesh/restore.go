@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 	"btrmesh/state"
 )
 

@@ -17,12 +17,13 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/platform"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -95,7 +96,7 @@ func checkPrivate(dir string) error {
 	}
 	const writable = 2 // W_OK of access(2)
 	if err := syscall.Access(dir, writable); err != nil {
-		return control.Errorf(control.CodeInternal, "the state directory %s cannot be written to: %v.", dir, err)
+		return problem.Errorf(problem.CodeInternal, "the state directory %s cannot be written to: %v.", dir, err)
 	}
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
 		return fail.WideMode(dir, fmt.Sprintf("%04o", mode), "0700")
@@ -121,7 +122,7 @@ func Check(cfg Config) error {
 		return err
 	}
 	if _, err := net.ResolveUDPAddr("udp", cfg.Listen); err != nil {
-		return control.Usage("cannot listen on %q: %v.", cfg.Listen, err)
+		return problem.Usage("cannot listen on %q: %v.", cfg.Listen, err)
 	}
 	for _, p := range cfg.Pools {
 		if err := checkPool(p); err != nil {
@@ -164,7 +165,7 @@ func checkPool(at pools.Place) error {
 	return nil
 }
 
-// Run runs the daemon until ctx is done. Errors that an operator can fix have type *control.Error.
+// Run runs the daemon until ctx is done. Errors that an operator can fix have type *problem.Error.
 func Run(ctx context.Context, cfg Config) (err error) {
 	if err := api.CheckName(cfg.Name); err != nil && cfg.Name != "" {
 		return err
@@ -250,7 +251,7 @@ func (p *parts) openStore(cfg Config) error {
 func (p *parts) listen(ctx context.Context, cfg Config) error {
 	addr, err := net.ResolveUDPAddr("udp", cfg.Listen)
 	if err != nil {
-		return control.Usage("cannot listen on %q: %v.", cfg.Listen, err)
+		return problem.Usage("cannot listen on %q: %v.", cfg.Listen, err)
 	}
 	open := net.ListenConfig{Control: setFreeBind}
 	conn, err := open.ListenPacket(ctx, "udp", addr.String())

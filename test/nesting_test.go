@@ -13,7 +13,7 @@ import (
 
 // buildsTree reports whether a package reads the disks, the records or the reports from which the tree of shares is made.
 func buildsTree(pkg string) bool {
-	return strings.HasPrefix(pkg, "btrfs") || slices.Contains(inFolder("mesh/facts", "shares", "inventory", "sharetree"), pkg)
+	return strings.HasPrefix(pkg, "btrfs") || isInFolder(pkg, "mesh/facts/shares", "mesh/facts/inventory", "mesh/facts/sharetree")
 }
 
 // servesEarlierReleases reports whether a file handles the data or the Go API of releases that have only names.

@@ -10,22 +10,17 @@ import (
 	"testing"
 )
 
-// returnsValues reports whether a package is a service below view, which must leave the wording of its
-// results to the layers above.
+// returnsValues reports whether a package is a service, which must leave the wording of its results to the layers above.
 func returnsValues(name string) bool {
-	i := slices.Index(serviceOrder, strings.TrimPrefix(name, "mesh/internal/"))
-	return i >= 0 && i < slices.Index(serviceOrder, "text/apiview")
+	return isInFolder(name, "mesh/commands", "mesh/replication", "mesh/facts", "mesh/cluster/contact",
+		"mesh/core/event", "mesh/core/operation", "mesh/core/clock")
 }
 
-// controlForErrors is the part of package control that any service may use: errors, their codes, and the
-// helpers that put names and quantities into them.
-var controlForErrors = []string{"Error", "Errorf", "Usage", "AsError", "Find", "Count", "Size", "Duration", "EscapePath", "UnescapePath"}
-
-// controlExceptions lists the further names that a service needs, because released daemons exchange their
+// controlExceptions lists the names of package control that a service needs, because released daemons exchange their
 // lists in the types of the API.
 var controlExceptions = map[string][]string{
-	"mesh/replication/places":    {"HistoryRequest", "Replica", "Silence", "Snapshot", "StateFailed"},
-	"mesh/facts/inventory":       {"Replica", "Task", "Seconds", "StateFailed", "StatePromoted", "StateRefused"},
+	"mesh/replication/places":    {"HistoryRequest", "Replica", "Snapshot", "StateFailed"},
+	"mesh/facts/inventory":       {"Replica", "Task", "StateFailed", "StatePromoted", "StateRefused"},
 	"mesh/cluster/contact":       {"PoolReadOnly"},                           // the state of a pools.View
 	"mesh/replication/vaultpool": {"PoolOpen", "PoolAbsent", "PoolReadOnly"}, // the same
 	"mesh/commands/files":        {"IsRoot"},                                 // the caller's role
@@ -37,11 +32,11 @@ func TestLayers_ServicesReturnValues(t *testing.T) {
 		if !returnsValues(p.name()) {
 			continue
 		}
-		allowed := slices.Concat(controlForErrors, controlExceptions[p.name()])
+		allowed := controlExceptions[p.name()]
 		eachSelector(t, p, func(file string, selector *ast.SelectorExpr) {
 			x, isName := selector.X.(*ast.Ident)
 			name := selector.Sel.Name
-			if isName && x.Name == "control" && !strings.HasPrefix(name, "Code") && !slices.Contains(allowed, name) {
+			if isName && x.Name == "control" && !slices.Contains(allowed, name) {
 				t.Errorf("%s uses control.%s; return a value and render it in view or api", file, name)
 			}
 		})

@@ -8,11 +8,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/input"
 )
 
@@ -78,7 +80,7 @@ func runAlertAdd(s *session) error {
 	case destination == "" || destination == "-":
 		req.URL, err = s.secret("URL")
 	case s.given(flagFile):
-		err = control.Usage("give the URL as an argument or with --file, not both.")
+		err = problem.Usage("give the URL as an argument or with --file, not both.")
 	default:
 		req.URL = destination
 	}
@@ -107,11 +109,11 @@ func (s *session) secret(prompt string) (string, error) {
 		err = failure.Err // the path may be a secret that was typed in the wrong place
 	}
 	if err != nil {
-		return "", fail.Unreadable(control.Usage("cannot read --file: %v.", err), err)
+		return "", fail.Unreadable(problem.Usage("cannot read --file: %v.", err), err)
 	}
 	line := strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
 	if len(content) > maxSecretBytes || strings.ContainsAny(line, "\r\n") {
-		return "", control.Usage("--file must contain one line of at most %d bytes.", maxSecretBytes)
+		return "", problem.Usage("--file must contain one line of at most %d bytes.", maxSecretBytes)
 	}
 	return line, nil
 }
@@ -147,7 +149,7 @@ func runAlertReport(s *session) error {
 }
 
 func (s *session) snoozeLine(snooze control.Snooze) string {
-	return snooze.Subject() + " are snoozed for " + control.Duration(snooze.Until.Sub(s.now).Round(time.Minute)) + "."
+	return snooze.Subject() + " are snoozed for " + quantity.Duration(snooze.Until.Sub(s.now).Round(time.Minute)) + "."
 }
 
 func runAlertRemove(s *session) error {
@@ -161,7 +163,7 @@ func runAlertSnooze(s *session) error {
 	req := control.SnoozeAlerts{Appliance: s.text(flagAlertAppliance), Share: s.text(flagAlertShare), Dry: s.dry}
 	// An empty variable in a script must not silence everything.
 	if s.given(flagAlertAppliance) && req.Appliance == "" || s.given(flagAlertShare) && req.Share == "" {
-		return control.Usage("--appliance and --share need a name.")
+		return problem.Usage("--appliance and --share need a name.")
 	}
 	seconds, err := input.SecondsOrOff("DURATION", s.arg(0))
 	if err != nil {

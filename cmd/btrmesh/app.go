@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // lineKey is the context key of the command line as typed, before reorder changes it.
@@ -204,15 +204,15 @@ func (l leaf) checkArgs(c *cli.Context) error {
 	given := c.Args().Slice()
 	switch {
 	case len(given) < len(required.args):
-		return withUsage(c, control.Usage("%s needs %s.", commandPath(c), required.argName(len(given))))
+		return withUsage(c, problem.Usage("%s needs %s.", commandPath(c), required.argName(len(given))))
 	case len(given) > len(l.args) && l.takesSecret:
-		return withUsage(c, control.Usage("%s has too many arguments.", commandPath(c)))
+		return withUsage(c, problem.Usage("%s has too many arguments.", commandPath(c)))
 	case len(given) > len(l.args) && !l.isVariadic():
-		return withUsage(c, control.Usage("%s does not take %q.", commandPath(c), given[len(l.args)]))
+		return withUsage(c, problem.Usage("%s does not take %q.", commandPath(c), given[len(l.args)]))
 	}
 	for i, arg := range given {
 		if arg == "" {
-			return control.Usage("%s of %s is empty.", l.argName(i), commandPath(c))
+			return problem.Usage("%s of %s is empty.", l.argName(i), commandPath(c))
 		}
 	}
 	if err := checkRequired(c, l.needs...); err != nil || l.check == nil {
@@ -232,7 +232,7 @@ func checkRequired(c *cli.Context, flags ...namedFlag) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return withUsage(c, control.Usage("%s needs %s.", commandPath(c), enumerate(missing, "and")))
+	return withUsage(c, problem.Usage("%s needs %s.", commandPath(c), enumerate(missing, "and")))
 }
 
 // Default paths.
@@ -264,7 +264,7 @@ func globalFlags() []cli.Flag {
 }
 
 // withUsage adds the syntax of the current command to a usage error.
-func withUsage(c *cli.Context, e *control.Error) *control.Error {
+func withUsage(c *cli.Context, e *problem.Error) *problem.Error {
 	form := strings.TrimSpace(c.Command.HelpName + " " + c.Command.ArgsUsage)
 	return e.Fact("usage: %s [FLAGS]", form).Hint(c.Command.HelpName + " --help")
 }

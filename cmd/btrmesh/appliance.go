@@ -8,6 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -115,7 +117,7 @@ func runApplianceShow(s *session) error {
 			lines = append(lines, "To recreate its tasks that target this appliance, run on its replacement:")
 			lines = append(lines, each(a.AddTasks, func(command string) string { return "  " + command })...)
 		}
-		sends, receives := control.Count(a.Sends, "task"), control.Count(a.Receives, "replica")
+		sends, receives := quantity.Count(a.Sends, "task"), quantity.Count(a.Receives, "replica")
 		switch {
 		case a.State == control.Removed:
 			return lines
@@ -145,7 +147,7 @@ func runApplianceRename(s *session) error {
 func runApplianceAddress(s *session) error {
 	verb := s.arg(1)
 	if verb != "add" && verb != "remove" {
-		return withUsage(s.line, control.Usage("%s expects add or remove, not %q.", commandPath(s.line), verb))
+		return withUsage(s.line, problem.Usage("%s expects add or remove, not %q.", commandPath(s.line), verb))
 	}
 	req := control.ChangeAddress{Appliance: s.arg(0), Address: s.arg(2), Remove: verb == "remove", Dry: s.dry}
 	return ask(s, control.RouteApplianceAddress, req, func(c control.AddressChange) []string {
@@ -186,7 +188,7 @@ func runApplianceRemove(s *session) error {
 		case p != nil && p.Removal == nil && s.has(flagForget): // it was removed earlier
 			return s.confirm("appliance", c.Appliance, append([]string{"This will " + p.Would + "."}, factLines(p.Facts)...)...)
 		case p == nil || p.Removal == nil:
-			return control.Errorf(control.CodeInternal, "the daemon returned no preview of the removal.")
+			return problem.Errorf(problem.CodeInternal, "the daemon returned no preview of the removal.")
 		case p.Refused != nil:
 			return p.Refused
 		}
@@ -212,7 +214,7 @@ func runApplianceRemove(s *session) error {
 			lines = append(lines, "  Appliances that it admitted remain members: "+strings.Join(c.Stay, ", ")+".")
 		}
 		if c.StoppedRuns > 0 {
-			lines = append(lines, "  "+control.Count(c.StoppedRuns, "running transfer")+" ended.")
+			lines = append(lines, "  "+quantity.Count(c.StoppedRuns, "running transfer")+" ended.")
 		}
 		if len(c.Decided) > 0 {
 			lines = append(lines, "  The removal by "+strings.Join(c.Decided, ", ")+" is approved here.")

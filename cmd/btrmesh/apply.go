@@ -8,6 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -37,7 +39,7 @@ func runApply(s *session) error {
 		return err
 	}
 	return ask(s, control.RouteApply, control.Apply{TOML: string(content), Dry: s.dry}, func(a control.Applied) []string {
-		count := control.Count(int64(len(a.Changes)), "change")
+		count := quantity.Count(int64(len(a.Changes)), "change")
 		first := "✓ Made " + count + ":"
 		if !a.Changed {
 			first = "No changes."
@@ -67,11 +69,11 @@ func (s *session) readManifest(path string) ([]byte, error) {
 		return nil, pathError(path, err)
 	}
 	if len(content) > maxManifest {
-		return nil, control.Usage("%s is larger than 512 KiB.", path)
+		return nil, problem.Usage("%s is larger than 512 KiB.", path)
 	}
 	content, err = parse.CleanTOML(content)
 	if err != nil || !utf8.Valid(content) {
-		return nil, control.Usage("%s is not UTF-8 text.", path)
+		return nil, problem.Usage("%s is not UTF-8 text.", path)
 	}
 	return content, nil
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/text/say"
 )
 
@@ -91,7 +91,7 @@ func takeFlag(at *cli.Command, rest []string) (known bool, words int, err error)
 		return true, 1, nil
 	}
 	if len(rest) < 2 || strings.HasPrefix(rest[1], "--") {
-		return true, 0, control.Usage("%s needs a value.", rest[0])
+		return true, 0, problem.Usage("%s needs a value.", rest[0])
 	}
 	return true, 2, nil
 }
@@ -101,7 +101,7 @@ func takeFlag(at *cli.Command, rest []string) (known bool, words int, err error)
 func needsCommand(c *cli.Context) error {
 	name, hint := c.Args().First(), c.Command.HelpName+" --help"
 	if name == "" {
-		e := control.Usage("%s needs a command.", c.Command.HelpName)
+		e := problem.Usage("%s needs a command.", c.Command.HelpName)
 		e.Facts = each(c.Command.Subcommands,
 			func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) })
 		if commandPath(c) == "" {
@@ -117,7 +117,7 @@ func needsCommand(c *cli.Context) error {
 		names = append(names, child.Names()...)
 	}
 	full := strings.TrimSpace(commandPath(c) + " " + name)
-	return fail.UnknownCommand(full, control.Nearest(name, names), hint)
+	return fail.UnknownCommand(full, problem.Nearest(name, names), hint)
 }
 
 // commandPath is the path of the command without the program, "" for the root.
@@ -131,7 +131,7 @@ func usage(c *cli.Context, err error, _ bool) error {
 	hint := c.Command.HelpName + " --help"
 	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
 	if !unknown {
-		return control.Usage("%v.", err).Hint(hint)
+		return problem.Usage("%v.", err).Hint(hint)
 	}
 	typed := ""
 	for _, word := range lineOf(c) {
@@ -140,6 +140,6 @@ func usage(c *cli.Context, err error, _ bool) error {
 		}
 	}
 	names := each(c.Command.Flags, func(f cli.Flag) string { return f.Names()[0] })
-	near := say.Prefixed("--", control.Nearest(name, names))
+	near := say.Prefixed("--", problem.Nearest(name, names))
 	return fail.UnknownFlag(cmp.Or(commandPath(c), "btrmesh"), typed, near, hint)
 }

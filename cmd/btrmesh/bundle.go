@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // urlParseError matches an error of url.Parse inside a quoted log or JSON value, up to the end of that value.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // forEachTask makes a command act on all tasks of a share. It stays ambiguous with any of the flags unless.
@@ -23,10 +23,10 @@ func forEachTask(run func(*session) error, unless ...boolFlag) func(*session) er
 			switch err := run(s); {
 			case s.ctx.Err() != nil:
 				return err
-			case err != nil && control.AsError(err).Code == control.CodeNotRunning:
+			case err != nil && problem.AsError(err).Code == problem.CodeNotRunning:
 				idle = append(idle, err)
 			case err != nil:
-				failures = append(failures, control.AsError(err).Fact("in task %s", task))
+				failures = append(failures, problem.AsError(err).Fact("in task %s", task))
 			}
 		}
 		if len(idle) == len(tasks) {
@@ -41,21 +41,21 @@ func firstOf(failures []error) error {
 	if len(failures) == 0 {
 		return nil
 	}
-	first := control.AsError(failures[0])
+	first := problem.AsError(failures[0])
 	for _, other := range failures[1:] {
-		first = first.Fact("also: %s", control.AsError(other).Msg)
+		first = first.Fact("also: %s", problem.AsError(other).Msg)
 	}
 	return first
 }
 
 // withAlternatives adds a hint for each task or replica that an ambiguous argument may mean: the command
 // line with that name in its place.
-func withAlternatives(e *control.Error, line []string) *control.Error {
+func withAlternatives(e *problem.Error, line []string) *problem.Error {
 	given := e.Args["name"]
 	choices := e.Args["found"]
 	isList := slices.Contains([]string{"task", "replica"}, e.Args["kind"]) && strings.Contains(choices, "\n")
-	hasChoices := e.Code == control.CodeAmbiguous && isList
-	if archived := e.Args["archived"]; e.Code == control.CodeTaskNotFound && archived != "" {
+	hasChoices := e.Code == problem.CodeAmbiguous && isList
+	if archived := e.Args["archived"]; e.Code == problem.CodeTaskNotFound && archived != "" {
 		given = e.Args["task"]
 		choices = archived
 		hasChoices = true

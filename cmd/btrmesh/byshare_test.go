@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 func TestForEachTask_RunsAllAndKeepsFailures(t *testing.T) {
@@ -13,9 +13,9 @@ func TestForEachTask_RunsAllAndKeepsFailures(t *testing.T) {
 	err := forEachTask(func(s *session) error {
 		switch ran = append(ran, s.arg(0)); s.arg(0) {
 		case "photos":
-			return control.Fail(control.CodeAmbiguous, "name", "photos", "kind", "task", "tasks", []string{"b", "c", "d"})
+			return problem.Fail(problem.CodeAmbiguous, "name", "photos", "kind", "task", "tasks", []string{"b", "c", "d"})
 		case "b":
-			return control.Errorf(control.CodeRunFailed, "b failed.")
+			return problem.Errorf(problem.CodeRunFailed, "b failed.")
 		}
 		return nil
 	})(&session{ctx: context.Background(), arguments: []string{"photos"}})
@@ -25,7 +25,7 @@ func TestForEachTask_RunsAllAndKeepsFailures(t *testing.T) {
 }
 
 func TestWithAlternatives_RepeatsTheCommand(t *testing.T) {
-	e := control.Fail(control.CodeAmbiguous, "name", "my photos", "kind", "replica", "found", []string{"my photos@a", "my photos@b"})
+	e := problem.Fail(problem.CodeAmbiguous, "name", "my photos", "kind", "replica", "found", []string{"my photos@a", "my photos@b"})
 	got := withAlternatives(e, []string{"/bin/btrmesh", "replica", "restore", "my photos", "--as", "$x"}).Hints
 	want := []string{"sudo btrmesh replica restore 'my photos@a' --as '$x'", "sudo btrmesh replica restore 'my photos@b' --as '$x'"}
 	if !slices.Equal(got, want) {

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/alert"
@@ -74,7 +75,7 @@ func runDaemon(s *session) error {
 	if err := c.Alerts.Check(); err != nil {
 		// Invalid alert settings must not stop replication, and the unit runs --check before every start.
 		if s.has(flagCheck) && !startedBySystemd() {
-			return control.Usage("alerts cannot be delivered: %v.", err).Fact("the setting is in %s", path)
+			return problem.Usage("alerts cannot be delivered: %v.", err).Fact("the setting is in %s", path)
 		}
 		log.Error("alerts cannot be delivered", "config", path, "err", err)
 	}
@@ -95,7 +96,7 @@ func (s *session) checkDaemon(cfg mesh.Config) error {
 		return err
 	}
 	if err := cfg.Web.Check(); err != nil && !startedBySystemd() { // a bad certificate must not stop replication
-		return control.Usage("the web UI cannot start: %v.", err)
+		return problem.Usage("the web UI cannot start: %v.", err)
 	}
 	limitations, err := mesh.Limitations()
 	if err != nil {
@@ -187,7 +188,7 @@ func untilSignal(
 			return err
 		case <-late:
 			log.Warn("shutdown timed out, exiting", "after", shutdownTimeout)
-			return exitError(control.ExitFailure)
+			return exitError(problem.ExitFailure)
 		case sig := <-signals:
 			switch {
 			case sig == syscall.SIGHUP:
@@ -197,14 +198,14 @@ func untilSignal(
 			case ctx.Err() == nil:
 				log.Info("stopping", "signal", sig.String())
 				notify(log, daemon.SdNotifyStopping)
-				stop(control.Errorf(control.CodeDaemonUnreachable, "the daemon is stopping.")) // sent to waiting clients
+				stop(problem.Errorf(problem.CodeDaemonUnreachable, "the daemon is stopping.")) // sent to waiting clients
 				late = time.After(shutdownTimeout)
 			default: // second signal: exit without waiting for the engine
 				log.Warn("exiting immediately", "signal", sig.String())
 				if sig == syscall.SIGINT {
-					return exitError(control.ExitInterrupted)
+					return exitError(problem.ExitInterrupted)
 				}
-				return exitError(control.ExitFailure)
+				return exitError(problem.ExitFailure)
 			}
 		}
 	}

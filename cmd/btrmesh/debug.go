@@ -9,8 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 )
 
 func debugCommand() *cli.Command {
@@ -41,18 +42,18 @@ const (
 )
 
 var debugExits = map[debugCode]int{
-	codeNeedsRoot:       control.ExitNotAllowed,
-	codePathNotFound:    control.ExitNotFound,
-	codePathExists:      control.ExitConflict,
-	codeNotReadOnly:     control.ExitConflict,
-	codeNoParent:        control.ExitConflict,
-	codeBadStream:       control.ExitTransfer,
-	codeOldKernel:       control.ExitConflict,
-	codeSubvolumeExists: control.ExitConflict,
+	codeNeedsRoot:       problem.ExitNotAllowed,
+	codePathNotFound:    problem.ExitNotFound,
+	codePathExists:      problem.ExitConflict,
+	codeNotReadOnly:     problem.ExitConflict,
+	codeNoParent:        problem.ExitConflict,
+	codeBadStream:       problem.ExitTransfer,
+	codeOldKernel:       problem.ExitConflict,
+	codeSubvolumeExists: problem.ExitConflict,
 }
 
-func (c debugCode) errorf(format string, args ...any) *control.Error {
-	e := control.Errorf(string(c), format, args...)
+func (c debugCode) errorf(format string, args ...any) *problem.Error {
+	e := problem.Errorf(string(c), format, args...)
 	e.Exit = debugExits[c]
 	return e
 }
@@ -67,7 +68,7 @@ func (s *session) needRoot() error {
 
 // streamSummary describes a transferred stream, for example "full, 1.2 GiB in 8s".
 func (s *session) streamSummary(kind string, bytes, milliseconds int64) string {
-	return kind + ", " + s.Units.Size(bytes) + " in " + control.Duration(time.Duration(milliseconds)*time.Millisecond)
+	return kind + ", " + s.Units.Size(bytes) + " in " + quantity.Duration(time.Duration(milliseconds)*time.Millisecond)
 }
 
 // subvolumeAt describes the subvolume whose top directory is at path.
@@ -90,15 +91,15 @@ func poolAt(path string) (*btrfs.Pool, error) {
 // pathError gives an error about a path from the command line its code and exit status.
 func pathError(path string, err error) error {
 	if foreign, ok := errors.AsType[*btrfs.ForeignError](err); ok {
-		return control.Errorf(control.CodeNotBtrfs, "%s is on %s, not on btrfs.", path, foreign.Type)
+		return problem.Errorf(problem.CodeNotBtrfs, "%s is on %s, not on btrfs.", path, foreign.Type)
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fail.Unreadable(codePathNotFound.errorf("%s does not exist.", path), err)
 	case errors.Is(err, btrfs.ErrNotBtrfs):
-		return control.Errorf(control.CodeNotBtrfs, "%s is not on btrfs.", path)
+		return problem.Errorf(problem.CodeNotBtrfs, "%s is not on btrfs.", path)
 	case errors.Is(err, btrfs.ErrNotSubvolume):
-		return control.Errorf(control.CodeNotASubvolume, "%s is not the top of a subvolume.", path)
+		return problem.Errorf(problem.CodeNotASubvolume, "%s is not the top of a subvolume.", path)
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/btrfstest"
 )
 
@@ -43,7 +43,7 @@ func TestDebugReceive_InvalidStream(t *testing.T) {
 		"private name":        forged(t, ".btrmesh"),
 	} {
 		code, out := give(t, ourReceive, stream, dir)
-		if code != control.ExitTransfer || !strings.HasPrefix(out, "btrmesh: error: the stream ") {
+		if code != problem.ExitTransfer || !strings.HasPrefix(out, "btrmesh: error: the stream ") {
 			t.Errorf("%s: exit is %d, output is\n%s", name, code, out)
 		}
 		wantEntries(t, dir)
@@ -109,7 +109,7 @@ func TestDebugReceive_Interrupted(t *testing.T) {
 	dir := newPoolDir(t)
 	for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		u := startUnfinished(t, stream, dir)
-		if code := u.end(t, s); code != control.ExitInterrupted ||
+		if code := u.end(t, s); code != problem.ExitInterrupted ||
 			!strings.Contains(u.messages.String(), "interrupted. The incomplete snapshot was discarded.") {
 			t.Errorf("%v: exit is %d, stderr is\n%s", s, code, u.messages.String())
 		}
@@ -143,13 +143,13 @@ func TestDebugReceive_UnusableParent(t *testing.T) {
 	stream := streamOf(t, ourSend, "-p", o.at(1), o.snapshot(t))
 	dir := newPoolDir(t)
 	code, out := give(t, ourReceive, stream, dir)
-	if code != control.ExitConflict || !strings.Contains(out, "builds on a snapshot that is not here") {
+	if code != problem.ExitConflict || !strings.Contains(out, "builds on a snapshot that is not here") {
 		t.Errorf("missing: exit is %d\n%s", code, out)
 	}
 	receiveWith(t, ourReceive, streamOf(t, ourSend, o.at(1)), dir)
 	must(t, btrfs.SetReadOnly(openDir(t, dir+"/s1"), false))
 	code, out = give(t, ourReceive, stream, dir)
-	if code != control.ExitConflict || !strings.Contains(out, "not read-only") {
+	if code != problem.ExitConflict || !strings.Contains(out, "not read-only") {
 		t.Errorf("writable: exit is %d\n%s", code, out)
 	}
 	wantEntries(t, dir, "s1")
@@ -162,7 +162,7 @@ func TestDebugReceive_ExistingName(t *testing.T) {
 	receiveWith(t, ourReceive, stream, dir)
 	code, out := give(t, ourReceive, stream, dir)
 	want := "btrmesh: error: " + dir + "/s1 exists already and was left untouched.\n"
-	if code != control.ExitConflict || !strings.HasPrefix(out, want) {
+	if code != problem.ExitConflict || !strings.HasPrefix(out, want) {
 		t.Errorf("exit is %d, output is\n%s", code, out)
 	}
 	wantEntries(t, dir, "s1")
@@ -202,7 +202,7 @@ func TestDebugSend_NeedsRoot(t *testing.T) {
 	cmd.ExtraFiles = []*os.File{file} // its directory is closed to others
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 	out, err := cmd.CombinedOutput()
-	if code := exitCode(t, err); code != control.ExitNotAllowed ||
+	if code := exitCode(t, err); code != problem.ExitNotAllowed ||
 		!strings.HasPrefix(string(out), "btrmesh: error: debug send needs root") {
 		t.Errorf("exit is %d, output is %s", code, out)
 	}
@@ -215,7 +215,7 @@ func TestDebugReceive_FullPool(t *testing.T) {
 	stream := streamOf(t, ourSend, o.snapshot(t))
 	dir := btrfstest.NewPool(t, btrfstest.PoolOptions{Size: 256 << 20}).Path()
 	code, out := give(t, ourReceive, stream, dir)
-	if code != control.ExitTransfer || !strings.HasPrefix(out, "btrmesh: error: the file system is full: ") {
+	if code != problem.ExitTransfer || !strings.HasPrefix(out, "btrmesh: error: the file system is full: ") {
 		t.Errorf("exit is %d, output is\n%s", code, out)
 	}
 	wantEntries(t, dir)

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // openInput opens the file at path, or stdin if path is empty.
@@ -31,7 +31,7 @@ func (s *session) stdin() (io.ReadCloser, error) {
 		return io.NopCloser(s.in), nil
 	}
 	if term.IsTerminal(int(file.Fd())) {
-		return nil, control.Usage("cannot read a stream from a terminal.").
+		return nil, problem.Usage("cannot read a stream from a terminal.").
 			Hint(shell.Command("sudo btrmesh debug receive %s < FILE", s.arg(0)))
 	}
 	return &streamInput{ctx: s.ctx, file: file}, nil

@@ -14,8 +14,8 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/cmd/btrmesh/internal/unpack"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 func debugReceiveCommand() leaf {
@@ -80,14 +80,14 @@ func receiveError(ctx context.Context, err error) error {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return control.Errorf(control.CodeInterrupted, "interrupted. %s", discarded)
+		return problem.Errorf(problem.CodeInterrupted, "interrupted. %s", discarded)
 	case errors.Is(err, receive.ErrNoParent):
 		return codeNoParent.errorf("the stream builds on a snapshot that is not here, not read-only or modified: %v.", err).
 			Fact("receive that snapshot first, or send a full stream")
 	case errors.Is(err, sendstream.ErrInvalid):
 		return codeBadStream.errorf("the stream is truncated or invalid: %v. %s", err, discarded)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return control.Errorf(control.CodeNoSpace, "the file system is full: %v. %s", err, discarded)
+		return problem.Errorf(problem.CodeNoSpace, "the file system is full: %v. %s", err, discarded)
 	}
 	return err
 }

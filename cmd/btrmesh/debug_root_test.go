@@ -15,7 +15,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/btrfstest"
 )
 
@@ -229,7 +229,7 @@ func TestDebugReceive_KeepsSnapshotsBeforeFailure(t *testing.T) {
 	second := streamOf(t, ourSend, "-p", o.at(1), o.snapshot(t))
 	dir := newPoolDir(t)
 	code, out := give(t, ourReceive, append(streamOf(t, ourSend, o.at(1)), second[:len(second)-1]...), dir)
-	if code != control.ExitTransfer || !strings.HasPrefix(out, "✓ "+dir+"/s1 received: full, ") {
+	if code != problem.ExitTransfer || !strings.HasPrefix(out, "✓ "+dir+"/s1 received: full, ") {
 		t.Errorf("exit is %d, output is\n%s", code, out)
 	}
 	wantEntries(t, dir, "s1")
@@ -254,7 +254,7 @@ func TestDebugSend_CloneSource(t *testing.T) {
 	}
 	for _, receive := range [][]string{ourReceive, btrfsRecv} {
 		dir := newPoolDir(t)
-		if code, out := give(t, ourReceive, stream, dir); code != control.ExitConflict ||
+		if code, out := give(t, ourReceive, stream, dir); code != problem.ExitConflict ||
 			!strings.Contains(out, "is not here") {
 			t.Errorf("without the source: exit is %d\n%s", code, out)
 		}
@@ -270,7 +270,7 @@ func TestDebugSend_ToFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "stream")
 	elsewhere := newOrigin(t, "").at(1)
 	code, _, stderr := runArgs(t, "debug", "send", "-f", file, "-p", elsewhere, o.at(1))
-	if code != control.ExitConflict || !strings.Contains(stderr, "must be on the file system of SNAPSHOT") {
+	if code != problem.ExitConflict || !strings.Contains(stderr, "must be on the file system of SNAPSHOT") {
 		t.Errorf("exit is %d, stderr is %s", code, stderr)
 	}
 	wantEntries(t, filepath.Dir(file))
@@ -278,7 +278,7 @@ func TestDebugSend_ToFile(t *testing.T) {
 	if code != 0 || stderr != "" || !strings.HasPrefix(stdout, "✓ s1 sent: full, ") {
 		t.Errorf("exit is %d, output is %s%s", code, stdout, stderr)
 	}
-	if code, _, stderr := runArgs(t, "debug", "send", o.at(1), "-f", file); code != control.ExitConflict {
+	if code, _, stderr := runArgs(t, "debug", "send", o.at(1), "-f", file); code != problem.ExitConflict {
 		t.Errorf("over a file that is there: exit is %d, %s", code, stderr)
 	}
 	dir := newPoolDir(t)

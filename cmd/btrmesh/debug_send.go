@@ -13,8 +13,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 func debugSendCommand() leaf {
@@ -47,7 +47,7 @@ func runDebugSend(s *session) error {
 		return err
 	}
 	if s.out.terminal && s.text(flagFile) == "" {
-		return control.Usage("cannot write a stream to a terminal.").
+		return problem.Usage("cannot write a stream to a terminal.").
 			Hint(shell.Command("sudo btrmesh debug send %s > FILE", s.arg(0)))
 	}
 	if err := s.needRoot(); err != nil {
@@ -73,9 +73,9 @@ func runDebugSend(s *session) error {
 func streamVersion(asked int64, compressed bool) (uint32, error) {
 	switch {
 	case asked > 2:
-		return 0, control.Usage("there is no --proto %d.", asked).Fact("give 1 or 2")
+		return 0, problem.Usage("there is no --proto %d.", asked).Fact("give 1 or 2")
 	case asked == 1 && compressed:
-		return 0, control.Usage("--compressed-data needs --proto 2.")
+		return 0, problem.Usage("--compressed-data needs --proto 2.")
 	case asked == 2 || compressed:
 		return 2, nil
 	}
@@ -174,7 +174,7 @@ func (s *session) sendTo(path string, r btrfs.SendRequest) (sendstream.Stats, er
 func sendError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
-		return control.Errorf(control.CodeInterrupted, "interrupted; the stream is incomplete.")
+		return problem.Errorf(problem.CodeInterrupted, "interrupted; the stream is incomplete.")
 	case errors.Is(err, btrfs.ErrNoParent), errors.Is(err, btrfs.ErrNotSubvolume):
 		return codeNoParent.errorf("PARENT and CLONE must be on the file system of SNAPSHOT: %v.", err)
 	case errors.Is(err, sendstream.ErrInvalid):

@@ -10,6 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -42,7 +44,7 @@ func runDoctor(s *session) error {
 			return append(lines, say.Tally(len(checks), "check", results))
 		})
 	if err == nil && slices.Contains(results, control.CheckFail) {
-		return exitError(control.ExitFaulty)
+		return exitError(problem.ExitFaulty)
 	}
 	return err
 }
@@ -67,7 +69,7 @@ func runPing(s *session) error {
 	total, lost := cmp.Or(s.number(flagCount), defaultPings), int64(0)
 	for i := range total {
 		if i > 0 && !s.pause(time.Second) {
-			return exitError(control.ExitInterrupted)
+			return exitError(problem.ExitInterrupted)
 		}
 		err := ask(s, control.RoutePing, req, func(p control.Ping) []string {
 			who := fmt.Sprintf("%s (%s)", p.Appliance, shortID(p.ID).text)
@@ -81,8 +83,8 @@ func runPing(s *session) error {
 			continue
 		}
 		lost++
-		e, ok := errors.AsType[*control.Error](err)
-		if !ok || e.Code != control.CodePeerUnreachable || lost == total {
+		e, ok := errors.AsType[*problem.Error](err)
+		if !ok || e.Code != problem.CodePeerUnreachable || lost == total {
 			return err
 		}
 		if err := s.note(e.Msg); err != nil {
@@ -90,7 +92,7 @@ func runPing(s *session) error {
 		}
 	}
 	if lost > 0 {
-		return control.Errorf(control.CodePeerUnreachable, "%d of %s had no answer.", lost, control.Count(total, "ping"))
+		return problem.Errorf(problem.CodePeerUnreachable, "%d of %s had no answer.", lost, quantity.Count(total, "ping"))
 	}
 	return nil
 }

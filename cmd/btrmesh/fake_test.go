@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -125,53 +127,53 @@ func (f *fake) register(s *control.Server) {
 }
 
 // noSpace is the error of a run that does not fit.
-func noSpace() *control.Error {
-	return control.Fail(control.CodeNoSpace, "target", "nas-b", "pool", "tank", "free", "40.1 GiB", "need", "64.0 GiB",
+func noSpace() *problem.Error {
+	return problem.Fail(problem.CodeNoSpace, "target", "nas-b", "pool", "tank", "free", "40.1 GiB", "need", "64.0 GiB",
 		"reserve", "5%")
 }
 
 // errorRow returns the error that a name such as "row-4" selects, or nil.
 func errorRow(name string) error {
 	day := time.Date(2026, 11, 23, 9, 41, 0, 0, time.UTC)
-	rows := map[string]*control.Error{
-		"4": control.Fail(control.CodeShareNotFound, "share", "photo", "appliance", "nas-a", "near", "photos"),
-		"5": control.Fail(control.CodeNotASubvolume, "path", "/mnt2/tank/music"),
-		"6": control.Fail(control.CodeNotBtrfs, "path", "/srv/data", "type", "ext4", "mounts", []string{"/mnt2/tank"}),
-		"7": control.Fail(control.CodeApplianceNotFound, "appliance", "nas-d", "known", []string{"nas-a", "nas-b"}),
-		"8": control.Fail(control.CodePoolNotFound, "target", "nas-b", "pool", "tank2", "pools", "tank, 2.1 TiB free"),
-		"9": control.Fail(control.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "tank"),
-		"10": control.Fail(control.CodeQuotaExceeded, "source", "nas-a", "target", "nas-b", "pool", "tank", "used",
+	rows := map[string]*problem.Error{
+		"4": problem.Fail(problem.CodeShareNotFound, "share", "photo", "appliance", "nas-a", "near", "photos"),
+		"5": problem.Fail(problem.CodeNotASubvolume, "path", "/mnt2/tank/music"),
+		"6": problem.Fail(problem.CodeNotBtrfs, "path", "/srv/data", "type", "ext4", "mounts", []string{"/mnt2/tank"}),
+		"7": problem.Fail(problem.CodeApplianceNotFound, "appliance", "nas-d", "known", []string{"nas-a", "nas-b"}),
+		"8": problem.Fail(problem.CodePoolNotFound, "target", "nas-b", "pool", "tank2", "pools", "tank, 2.1 TiB free"),
+		"9": problem.Fail(problem.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "tank"),
+		"10": problem.Fail(problem.CodeQuotaExceeded, "source", "nas-a", "target", "nas-b", "pool", "tank", "used",
 			"1.98 of 2.0 TiB", "need", "64.0 GiB", "enough", "3T"),
-		"13": control.Fail(control.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task",
+		"13": problem.Fail(problem.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task",
 			"photos-nas-b", "since", time.Date(2026, 11, 11, 0, 0, 0, 0, time.UTC)),
-		"15": control.Fail(control.CodeTaskDisabled, "task", "photos-nas-b"),
-		"16": control.Fail(control.CodeInviteExpired, "inviter", "nas-a", "ago", control.InWords(4*time.Minute)),
-		"17": control.Fail(control.CodeInviteUsed, "by", "Z4MDK7Q", "at", day.Format(time.DateTime), "place", "192.168.1.11"),
-		"18": control.Fail(control.CodeInviteMismatch, "address", "192.168.1.10", "shown", "77KM3XA", "want", "QH3T6YP"),
-		"19": control.Fail(control.CodeOtherMesh, "joiner", "nas-b", "members", 3, "inviter", "nas-a"),
-		"20": control.Fail(control.CodeNameTaken, "name", "nas-b"),
-		"21": control.Fail(control.CodePeerUnreachable, "appliance", "nas-b", "tried",
+		"15": problem.Fail(problem.CodeTaskDisabled, "task", "photos-nas-b"),
+		"16": problem.Fail(problem.CodeInviteExpired, "inviter", "nas-a", "ago", quantity.InWords(4*time.Minute)),
+		"17": problem.Fail(problem.CodeInviteUsed, "by", "Z4MDK7Q", "at", day.Format(time.DateTime), "place", "192.168.1.11"),
+		"18": problem.Fail(problem.CodeInviteMismatch, "address", "192.168.1.10", "shown", "77KM3XA", "want", "QH3T6YP"),
+		"19": problem.Fail(problem.CodeOtherMesh, "joiner", "nas-b", "members", 3, "inviter", "nas-a"),
+		"20": problem.Fail(problem.CodeNameTaken, "name", "nas-b"),
+		"21": problem.Fail(problem.CodePeerUnreachable, "appliance", "nas-b", "tried",
 			"192.168.1.11:7945 (timeout 5s) nor 10.0.0.11:7945 (refused)"),
-		"22": control.Fail(control.CodePeerRemoved, "appliance", "nas-c", "by", "nas-b", "since",
+		"22": problem.Fail(problem.CodePeerRemoved, "appliance", "nas-c", "by", "nas-b", "since",
 			time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC)),
-		"23": control.Fail(control.CodeServiceOff, "target", "nas-b"),
-		"24": control.Fail(control.CodeProtocolMismatch, "appliance", "nas-c", "theirs", 1, "ours", 2),
+		"23": problem.Fail(problem.CodeServiceOff, "target", "nas-b"),
+		"24": problem.Fail(problem.CodeProtocolMismatch, "appliance", "nas-c", "theirs", 1, "ours", 2),
 		"25": noSpace(),
-		"26": control.Fail(control.CodeNoCommonSnapshot, "task", "photos-nas-b", "target", "nas-b", "need",
-			control.IEC.Size(64*gib)),
-		"27": control.Fail(control.CodeReplicaModified, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
+		"26": problem.Fail(problem.CodeNoCommonSnapshot, "task", "photos-nas-b", "target", "nas-b", "need",
+			quantity.IEC.Size(64*gib)),
+		"27": problem.Fail(problem.CodeReplicaModified, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
 			"task", "photos-nas-b"),
-		"28": control.Fail(control.CodeReplicaPromoted, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
+		"28": problem.Fail(problem.CodeReplicaPromoted, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
 			"since", time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC), "every", 300),
-		"29": control.Fail(control.CodeShareExists, "share", "photos", "pool", "tank", "free", "photos-2"),
-		"30": control.Fail(control.CodeSelfTarget, "appliance", "nas-a"),
+		"29": problem.Fail(problem.CodeShareExists, "share", "photos", "pool", "tank", "free", "photos-2"),
+		"30": problem.Fail(problem.CodeSelfTarget, "appliance", "nas-a"),
 
-		"clone":    control.Fail(control.CodeClonedIdentity, "here", "nas-a", "addresses", []string{"192.168.1.50:7945"}),
-		"admitted": control.Fail(control.CodeNotAdmitted, "appliance", "nas-b", "by", "nas-c", "admitted", []string{"nas-d"}),
-		"address": control.Fail(control.CodeAddressNotFound, "appliance", "nas-b", "address", "10.0.0.9:7945", "added",
+		"clone":    problem.Fail(problem.CodeClonedIdentity, "here", "nas-a", "addresses", []string{"192.168.1.50:7945"}),
+		"admitted": problem.Fail(problem.CodeNotAdmitted, "appliance", "nas-b", "by", "nas-c", "admitted", []string{"nas-d"}),
+		"address": problem.Fail(problem.CodeAddressNotFound, "appliance", "nas-b", "address", "10.0.0.9:7945", "added",
 			[]string{"10.0.0.11:7945"}),
-		"form": control.Fail(control.CodeBadAddress, "address", "10.0.0"),
-		"alone": control.Fail(control.CodeDiscoverFailed, "why",
+		"form": problem.Fail(problem.CodeBadAddress, "address", "10.0.0"),
+		"alone": problem.Fail(problem.CodeDiscoverFailed, "why",
 			"no network interface is up that has an address and multicast"),
 	}
 	number, ok := strings.CutPrefix(name, "row-")

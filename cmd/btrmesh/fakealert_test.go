@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -17,13 +18,13 @@ func registerAlerts(s *control.Server) {
 	})
 	control.Handle(s, control.RouteAlertAdd, func(_ context.Context, req control.AddAlertChannel) (control.AlertChannelChange, error) {
 		if req.URL != "http://127.0.0.1/canary" && (req.Password != " canary " || req.To != "me@example.org") {
-			return control.AlertChannelChange{}, control.Usage("the secret did not arrive.")
+			return control.AlertChannelChange{}, problem.Usage("the secret did not arrive.")
 		}
 		return control.AlertChannelChange{Channel: channel, Plan: req.Would("add the channel")}, nil
 	})
 	control.Handle(s, control.RouteAlertRemove, func(_ context.Context, req control.RemoveAlertChannel) (control.AlertChannelChange, error) {
 		if req.Name != channel.Name {
-			return control.AlertChannelChange{}, control.Fail(control.CodeChannelNotFound)
+			return control.AlertChannelChange{}, problem.Fail(problem.CodeChannelNotFound)
 		}
 		return control.AlertChannelChange{Channel: channel}, nil
 	})

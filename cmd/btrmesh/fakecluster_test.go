@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -38,8 +39,8 @@ func meshStatus(ctx context.Context, st control.Status) control.Status {
 			State: control.StateLate, Reason: "nas-b is full",
 		}},
 	}
-	control.NoteSilence(ctx, control.Silence{Appliance: "nas-d", Reason: "offline"})
-	control.NoteSilence(ctx, control.Silence{
+	problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-d", Reason: "offline"})
+	problem.NoteSilence(ctx, problem.Silence{
 		Appliance: "nas-c", Reason: "no answer within 2s",
 		AsOf: before(192 * time.Second),
 	})
@@ -48,7 +49,7 @@ func meshStatus(ctx context.Context, st control.Status) control.Status {
 
 // allShares returns the shares of the whole mesh.
 func allShares(ctx context.Context) []control.Share {
-	control.NoteSilence(ctx, control.Silence{
+	problem.NoteSilence(ctx, problem.Silence{
 		Appliance: "nas-c", Reason: "no answer within 2s",
 		AsOf: before(192 * time.Second),
 	})
@@ -62,7 +63,7 @@ func allShares(ctx context.Context) []control.Share {
 }
 
 func (f *fake) versions(ctx context.Context, _ control.None) ([]control.ApplianceVersion, error) {
-	control.NoteSilence(ctx, control.Silence{Appliance: "nas-c", Reason: "offline", AsOf: before(192 * time.Minute)})
+	problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-c", Reason: "offline", AsOf: before(192 * time.Minute)})
 	return []control.ApplianceVersion{
 		{Appliance: "nas-a", Self: true, State: control.Online, Version: "0.1.0", Protocol: 2, LeastProtocol: 1},
 		{Appliance: "nas-b", State: control.Online, Version: "0.1.0", Protocol: 2, LeastProtocol: 2},
@@ -136,7 +137,7 @@ func (f *fake) allHistory(ctx context.Context, r control.HistoryRequest) ([]cont
 		},
 	}
 	if r.All {
-		control.NoteSilence(ctx, control.Silence{Appliance: "nas-c", Reason: "offline"})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-c", Reason: "offline"})
 		list = append(list, control.Run{
 			Record: control.Record{
 				Number: 31, Task: "docs-nas-a", Share: "docs",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -23,7 +24,7 @@ func registerEveryday(s *control.Server) {
 			{Share: "photos", Place: "nas-b:tank", Bytes: 2048}, {Share: "vm", Place: "nas-b:tank"},
 		}}
 		if slices.Contains(r.Shares, "offline") {
-			result.Error = control.Errorf(control.CodeSyncIncomplete, "not everything was copied.").Fact("vm → nas-c:vault: offline")
+			result.Error = problem.Errorf(problem.CodeSyncIncomplete, "not everything was copied.").Fact("vm → nas-c:vault: offline")
 		}
 		return send(result)
 	})

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -55,7 +56,7 @@ func pacedTasks() []control.Task {
 
 func (f *fake) lanes(_ context.Context, r control.SetLanes) (control.LineChange, error) {
 	if !strings.Contains("auto quic tcp", r.Lanes) {
-		return control.LineChange{}, control.Fail(control.CodeBadLanes, "lanes", r.Lanes)
+		return control.LineChange{}, problem.Fail(problem.CodeBadLanes, "lanes", r.Lanes)
 	}
 	if r.DryRun {
 		return control.LineChange{Plan: &control.Plan{Would: "carry data to " + r.Appliance + " by " + r.Lanes +

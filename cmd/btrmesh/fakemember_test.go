@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -53,7 +54,7 @@ func (f *fake) appliance(ctx context.Context, r control.ApplianceRequest) (contr
 	i := slices.IndexFunc(all, func(a control.Appliance) bool { return a.Name == r.Appliance })
 	if i < 0 || err != nil {
 		return control.Appliance{},
-			control.Fail(control.CodeApplianceNotFound, "appliance", r.Appliance, "known", []string{"nas-a", "nas-b", "nas-c"})
+			problem.Fail(problem.CodeApplianceNotFound, "appliance", r.Appliance, "known", []string{"nas-a", "nas-b", "nas-c"})
 	}
 	a := all[i]
 	switch a.Name {

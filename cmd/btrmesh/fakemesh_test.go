@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -45,7 +46,7 @@ func (f *fake) pools(ctx context.Context, r control.Where) ([]control.Pool, erro
 			Profile:      "raid1",
 			ReceivesFrom: []control.Grant{{Appliance: "nas-a", QuotaBytes: size(2, tib)}}, Replicas: 2,
 		})
-		control.NoteSilence(ctx, control.Silence{Appliance: "nas-c", Reason: "offline"})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-c", Reason: "offline"})
 	}
 	switch {
 	case r.On == "nas-b":
@@ -213,7 +214,7 @@ func (f *fake) followInvite(ctx context.Context, r control.InviteRequest, send f
 
 func (f *fake) revokeInvite(_ context.Context, r control.InviteRequest) (control.Invite, error) {
 	if r.Number > 2 {
-		return control.Invite{}, control.Fail(control.CodeInviteNotFound, "invite", r.Number)
+		return control.Invite{}, problem.Fail(problem.CodeInviteNotFound, "invite", r.Number)
 	}
 	i := sampleInvite(r.Number)
 	i.State = control.RevokedInvite

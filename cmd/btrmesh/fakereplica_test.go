@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -30,7 +31,7 @@ func (f *fake) snapshots(_ context.Context, r control.SnapshotsRequest) ([]contr
 	if r.Snapshot == "" {
 		return all, nil
 	}
-	name, err := control.Resolve("snapshot", r.Snapshot, []string{all[0].Name, all[1].Name})
+	name, err := problem.Resolve("snapshot", r.Snapshot, []string{all[0].Name, all[1].Name})
 	for _, s := range all {
 		if s.Name == name {
 			return []control.ReplicaSnapshot{s}, nil
@@ -71,7 +72,7 @@ func (f *fake) promote(_ context.Context, r control.PromoteReplica) (control.Res
 func (f *fake) delete(_ context.Context, r control.DeleteReplica) (control.DeletedReplica, error) {
 	if r.Replica == "vm@nas-a" {
 		return control.DeletedReplica{},
-			control.Fail(control.CodeReplicaNeeded, "replica", r.Replica, "source", "nas-a", "task", "vm-nas-b")
+			problem.Fail(problem.CodeReplicaNeeded, "replica", r.Replica, "source", "nas-a", "task", "vm-nas-b")
 	}
 	return control.DeletedReplica{
 		Replica: r.Replica, Source: "nas-a", Pool: "tank", Snapshots: 2, TakenAt: newest(),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -16,7 +17,7 @@ func registerSpace(s *control.Server) {
 			live := control.SpaceUse{Name: req.Share, Kind: control.UseShare, UsedBytes: 4 * gib}
 			return []control.PoolSpace{{Appliance: "nas-a", Self: true, Pool: "tank", Uses: []control.SpaceUse{live}}, fakeVaultSpace(req.Share)}, nil
 		}
-		control.NoteSilence(ctx, control.Silence{Appliance: "nas-c", Reason: "it is offline"})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-c", Reason: "it is offline"})
 		old := control.SpaceOption{
 			Action: "delete_old", FreesBytes: 20 * gib, Text: "9 snapshots of photos@nas-a before 2026-11-02 00:00",
 			Command: "sudo btrmesh snapshot delete photos@nas-a --before 20261102T000000Z",
@@ -40,7 +41,7 @@ func registerSpace(s *control.Server) {
 		return control.Purged{
 			Appliance: "nas-a", Tasks: []string{"photos-nas-b"},
 			Losses: []control.PurgeLoss{{Kind: "last_copy", Pool: "tank", Subject: "vm@nas-b", Snapshot: "20261102T000000Z"}},
-			Error:  control.Errorf(control.CodePoolAbsent, "the purge leaves out 1 pool.").Fact("pool usb is not mounted"),
+			Error:  problem.Errorf(problem.CodePoolAbsent, "the purge leaves out 1 pool.").Fact("pool usb is not mounted"),
 		}, nil
 	})
 }
@@ -54,7 +55,7 @@ func fakeVaultSpace(share string, held ...control.SpaceHold) control.PoolSpace {
 func registerMeasurements(s *control.Server) {
 	control.HandleStream(s, control.RouteSpaceFolders, func(_ context.Context, req control.MeasureFolders, send func(control.FolderSizes) error) error {
 		if req.Share != "docs" {
-			return control.Fail(control.CodeReadOnlyUser)
+			return problem.Fail(problem.CodeReadOnlyUser)
 		}
 		part := control.FileSum{Bytes: gib, Files: 1}
 		return cmp.Or(send(control.FolderSizes{Total: part}), send(control.FolderSizes{
@@ -64,7 +65,7 @@ func registerMeasurements(s *control.Server) {
 	})
 	control.Handle(s, control.RouteSpaceVault, func(_ context.Context, req control.MeasureVault) (control.VaultSpace, error) {
 		if req.Share != "docs" {
-			return control.VaultSpace{}, control.Errorf(control.CodeVaultLocked, "vault usb is locked.")
+			return control.VaultSpace{}, problem.Errorf(problem.CodeVaultLocked, "vault usb is locked.")
 		}
 		return control.VaultSpace{Measured: true, PoolSpace: fakeVaultSpace(req.Share, control.SpaceHold{Reason: "newest", Bytes: 3 * gib})}, nil
 	})

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
@@ -15,7 +16,7 @@ import (
 func (f *fake) checkState(context.Context, control.None) (control.StateCheck, error) {
 	if f.access == control.Read {
 		found := errors.New("state /var/lib/btrmesh/state is damaged: 000003.sst: checksum mismatch")
-		return control.StateCheck{}, control.Fail(control.CodeStateDamaged, "appliance", "nas-a", "found", found)
+		return control.StateCheck{}, problem.Fail(problem.CodeStateDamaged, "appliance", "nas-a", "found", found)
 	}
 	return control.StateCheck{Entries: 1234, Bytes: 3 * mib}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -80,7 +81,7 @@ func named(given string) (control.Task, error) {
 	for _, t := range all {
 		names = append(names, t.Name)
 	}
-	name, err := control.Resolve("task", given, names)
+	name, err := problem.Resolve("task", given, names)
 	for _, t := range all {
 		if t.Name == name {
 			return t, nil
@@ -176,7 +177,7 @@ func (f *fake) cancel(_ context.Context, r control.CancelTask) (control.TaskChan
 		return control.TaskChange{}, err
 	}
 	if t.Progress == nil {
-		return control.TaskChange{}, control.Fail(control.CodeNotRunning, "task", t.Name)
+		return control.TaskChange{}, problem.Fail(problem.CodeNotRunning, "task", t.Name)
 	}
 	return control.TaskChange{Task: &t, Run: t.Progress.Number, Cancelled: true}, nil
 }
@@ -205,7 +206,7 @@ func (f *fake) followHandOver(ctx context.Context, r control.TaskRequest, send f
 func (f *fake) takeBack(_ context.Context, r control.TaskRequest) (control.TaskChange, error) {
 	t, err := named(r.Task)
 	if t.Progress != nil {
-		return control.TaskChange{}, control.Fail(control.CodeNotHandedOver, "task", t.Name)
+		return control.TaskChange{}, problem.Fail(problem.CodeNotHandedOver, "task", t.Name)
 	}
 	return control.TaskChange{Task: &t}, err
 }
@@ -213,10 +214,10 @@ func (f *fake) takeBack(_ context.Context, r control.TaskRequest) (control.TaskC
 func (f *fake) restoreTask(_ context.Context, r control.RestoreTask, send func(control.Operation) error) error {
 	o := control.Operation{Kind: "restore", Subject: "task " + r.Task, StartedAt: before(time.Minute), EndedAt: sampleTime}
 	if r.As == "cut-off" {
-		return control.Errorf(control.CodeDaemonUnreachable, "the daemon is stopping.")
+		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon is stopping.")
 	}
 	if r.Snapshot == "20010101T000000Z" {
-		o.Error = control.Fail(control.CodeSnapshotNotFound, "snapshot", r.Snapshot, "known",
+		o.Error = problem.Fail(problem.CodeSnapshotNotFound, "snapshot", r.Snapshot, "known",
 			[]string{"20261123T101500Z", "20261123T090000Z"})
 	}
 	return send(o)
@@ -256,7 +257,7 @@ func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, er
 	case err != nil:
 		return control.RunStarted{}, err
 	case !t.Enabled:
-		return control.RunStarted{}, control.Fail(control.CodeTaskDisabled, "task", t.Name)
+		return control.RunStarted{}, problem.Fail(problem.CodeTaskDisabled, "task", t.Name)
 	case t.State == control.StatePaused:
 		return control.RunStarted{
 			Task: t.Name, Run: runPaused, Waiting: "paused until 22:00",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -12,10 +13,10 @@ func (f *fake) verify(_ context.Context, r control.VerifyReplica, send func(cont
 	o := control.Operation{Kind: "verify", Subject: r.Replica, StartedAt: before(581 * time.Second)}
 	switch {
 	case r.Cancel && r.Replica == "vm@nas-a":
-		o.EndedAt, o.Error = sampleTime, control.Errorf(control.CodeRunCancelled, "cancelled.")
+		o.EndedAt, o.Error = sampleTime, problem.Errorf(problem.CodeRunCancelled, "cancelled.")
 		return send(o)
 	case r.Cancel:
-		return control.Fail(control.CodeNotRunning, "task", "the verification of "+r.Replica)
+		return problem.Fail(problem.CodeNotRunning, "task", "the verification of "+r.Replica)
 	case r.Deep:
 		o.DoneBytes, o.BytesPerSecond = 12*gib, new(float64(113*mib))
 		if err := send(o); err != nil {
@@ -25,7 +26,7 @@ func (f *fake) verify(_ context.Context, r control.VerifyReplica, send func(cont
 	}
 	o.EndedAt = sampleTime
 	if r.Replica != "photos@nas-a" && r.Replica != "docs@nas-a" {
-		o.Error = control.Fail(control.CodeReplicaDamaged, "replica", r.Replica, "source", "nas-a", "snapshot",
+		o.Error = problem.Fail(problem.CodeReplicaDamaged, "replica", r.Replica, "source", "nas-a", "snapshot",
 			"20261123T101500Z", "count", "2 differences",
 			"found", []string{"disk.img: cannot be read on the target", "notes: permissions"}, "fault",
 			"the replica is damaged in pool tank on this appliance",

@@ -10,8 +10,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/files/browse"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 func fileTimeFlag() cli.Flag {
@@ -30,32 +33,32 @@ func fileCommand() *cli.Command {
 }
 
 // apiPath converts a path for the API. It accepts raw bytes as well as the escapes that btrmesh prints.
-func apiPath(typed string) string { return control.EscapePath(control.UnescapePath(typed)) }
+func apiPath(typed string) string { return shell.EscapePath(shell.UnescapePath(typed)) }
 
 // workingDir returns the real current directory for the API, or "" if it was deleted.
 func workingDir() string {
 	dir, _ := syscall.Getwd()
-	return control.EscapePath(dir)
+	return shell.EscapePath(dir)
 }
 
 // rejectEmpty fails if a flag was given without a value, as happens with an unset shell variable.
 func (s *session) rejectEmpty(flags ...textFlag) error {
 	for _, f := range flags {
 		if s.given(f) && s.text(f) == "" {
-			return control.Usage("--%s is empty.", f.name())
+			return problem.Usage("--%s is empty.", f.name())
 		}
 	}
 	return nil
 }
 
 func runFileVersions(s *session) error {
-	req := control.FileRequest{Path: apiPath(s.arg(0)), Cwd: workingDir()}
+	req := fileapi.FileRequest{Path: apiPath(s.arg(0)), Cwd: workingDir()}
 	a, err := callOrBrowse(s, control.RouteFileVersions, (*browse.Browser).Versions, req)
 	if err != nil {
 		return err
 	}
 	titles := []string{"=SNAPSHOT", "=MODIFIED", ">SIZE", "=LAST SEEN", "LOCATION"}
-	return s.listFiles(a.Head, a.Raw, newTable(titles, a.Value, func(v control.FileVersion) row {
+	return s.listFiles(a.Head, a.Raw, newTable(titles, a.Value, func(v fileapi.FileVersion) row {
 		return row{cells: []cell{
 			textCell(v.Snapshot), s.at(v.ModifiedAt), s.fileSize(v.File), s.ago(v.TakenAt),
 			s.placeCell(v.Locations...),
@@ -66,7 +69,7 @@ func runFileVersions(s *session) error {
 // checkFileList lets only the recent deletions do without a directory.
 func checkFileList(c *cli.Context) error {
 	if c.NArg() == 0 && (!flagDeleted.value(c) || c.IsSet(flagAt.name())) {
-		return withUsage(c, control.Usage("%s needs DIR.", commandPath(c)))
+		return withUsage(c, problem.Usage("%s needs DIR.", commandPath(c)))
 	}
 	return nil
 }
@@ -78,10 +81,10 @@ func runFileList(s *session) error {
 	if s.arg(0) == "" {
 		return s.listRecentDeletions()
 	}
-	req := control.ListFiles{
-		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), Deleted: s.has(flagDeleted), Limit: control.MaxFilePage,
+	req := fileapi.ListFiles{
+		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), Deleted: s.has(flagDeleted), Limit: fileapi.MaxFilePage,
 	}
-	a, err := allPages(func(previous control.FileList) (control.Answer[control.FileList], error) {
+	a, err := allPages(func(previous fileapi.FileList) (control.Answer[fileapi.FileList], error) {
 		req.After = previous.Next
 		if previous.At != nil {
 			req.At = previous.At.Snapshot // a newer snapshot may have appeared
@@ -99,7 +102,7 @@ func runFileList(s *session) error {
 	if at := a.Value.At; at != nil {
 		notes = append(notes, fmt.Sprintf("Using %s on %s.", s.snapshotLabel(*at), strings.Join(s.places(at.Locations...), ", ")))
 	}
-	t := newTable(titles, a.Value.Entries, func(e control.FileEntry) row { return s.entryRow(e.Name, e) })
+	t := newTable(titles, a.Value.Entries, func(e fileapi.FileEntry) row { return s.entryRow(e.Name, e) })
 	return s.listFiles(a.Head, a.Raw, t, none, notes...)
 }
 
@@ -135,7 +138,7 @@ func allPages[Page any](
 			return all, err
 		}
 		for _, gap := range all.Silent {
-			i := slices.IndexFunc(page.Silent, func(other control.Silence) bool {
+			i := slices.IndexFunc(page.Silent, func(other problem.Silence) bool {
 				return other.Appliance == gap.Appliance && other.Pool == gap.Pool && other.Reason == gap.Reason
 			})
 			if i < 0 {
@@ -152,34 +155,34 @@ func allPages[Page any](
 	return all, err
 }
 
-func appendEntries(previous, next control.FileList) (control.FileList, bool) {
+func appendEntries(previous, next fileapi.FileList) (fileapi.FileList, bool) {
 	next.Entries = slices.Insert(next.Entries, 0, previous.Entries...)
 	return next, next.Next != ""
 }
 
-func (s *session) entryRow(name string, e control.FileEntry) row {
+func (s *session) entryRow(name string, e fileapi.FileEntry) row {
 	return row{cells: []cell{fileCell(name, e.File), s.fileSize(e.File), s.at(e.ModifiedAt), textCell(e.Snapshot)}}
 }
 
 // fileCell marks a directory with a slash and, on a terminal, shows the target of a link.
-func fileCell(name string, f control.File) cell {
-	if f.Type == control.FileDirectory {
+func fileCell(name string, f fileapi.File) cell {
+	if f.Type == fileapi.FileDirectory {
 		name += "/"
 	}
 	c := textCell(name)
-	if f.Type == control.FileSymlink {
+	if f.Type == fileapi.FileSymlink {
 		c.text += " -> " + f.LinkTarget
 	}
 	return c
 }
 
-func (s *session) fileSize(f control.File) cell {
-	if f.Type != control.FileRegular {
+func (s *session) fileSize(f fileapi.File) cell {
+	if f.Type != fileapi.FileRegular {
 		return s.bytes(nil)
 	}
 	return s.bytes(&f.SizeBytes)
 }
 
-func (s *session) snapshotLabel(snap control.FileSnapshot) string {
+func (s *session) snapshotLabel(snap fileapi.FileSnapshot) string {
 	return fmt.Sprintf("snapshot %s (%s)", snap.Snapshot, s.Moment(snap.TakenAt))
 }

@@ -11,9 +11,12 @@ import (
 	"time"
 
 	"btrmesh/files/browse"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/text/say"
 )
 
@@ -26,19 +29,19 @@ var foundTitles = []string{"=PATH", ">SIZE", "=MODIFIED", "=SNAPSHOT"}
 func runFileFind(s *session) error {
 	args := s.args()
 	first, rest := args[0], strings.Join(args[1:], " ")
-	everywhere := control.SearchFiles{Words: apiPath(strings.Join(args, " ")), Limit: control.MaxFilePage}
+	everywhere := fileapi.SearchFiles{Words: apiPath(strings.Join(args, " ")), Limit: fileapi.MaxFilePage}
 	mayNameShare := len(args) == 2 || (len(args) > 2 && path.IsAbs(first))
 	if !mayNameShare {
 		return s.findEverywhere(everywhere, nil)
 	}
-	err := s.findInShare(control.FindFiles{Path: apiPath(first), Cwd: workingDir(), Pattern: apiPath(rest), Words: len(args) > 2})
-	failure, isExplained := errors.AsType[*control.Error](err)
+	err := s.findInShare(fileapi.FindFiles{Path: apiPath(first), Cwd: workingDir(), Pattern: apiPath(rest), Words: len(args) > 2})
+	failure, isExplained := errors.AsType[*problem.Error](err)
 	if !isExplained {
 		return err
 	}
 	isWord := !strings.ContainsAny(first, "/@:") && first != "." && first != ".."
 	switch {
-	case failure.Code == control.CodeShareNotFound && path.IsAbs(first):
+	case failure.Code == problem.CodeShareNotFound && path.IsAbs(first):
 		everywhere.Words = apiPath(rest)
 		everywhere.Below = apiPath(first)
 		return s.findEverywhere(everywhere, nil)
@@ -49,20 +52,20 @@ func runFileFind(s *session) error {
 }
 
 // isAboutUnknownPath reports whether the first argument of file find was found to be neither a share nor a directory.
-func isAboutUnknownPath(e *control.Error) bool {
-	return slices.Contains([]string{control.CodeShareNotFound, control.CodeFileNotFound, control.CodePeerUnreachable}, e.Code)
+func isAboutUnknownPath(e *problem.Error) bool {
+	return slices.Contains([]string{problem.CodeShareNotFound, problem.CodeFileNotFound, problem.CodePeerUnreachable}, e.Code)
 }
 
-func (s *session) findInShare(req control.FindFiles) error {
-	req.Limit = control.MaxFilePage
-	a, err := allPages(func(previous control.FileList) (control.Answer[control.FileList], error) {
+func (s *session) findInShare(req fileapi.FindFiles) error {
+	req.Limit = fileapi.MaxFilePage
+	a, err := allPages(func(previous fileapi.FileList) (control.Answer[fileapi.FileList], error) {
 		req.After = previous.Next
 		return callOrBrowse(s, control.RouteFileFind, (*browse.Browser).Find, req)
 	}, appendEntries)
 	if err != nil {
 		return err
 	}
-	t := newTable(foundTitles, a.Value.Entries, func(e control.FileEntry) row { return s.entryRow(path.Join(a.Value.Share, e.Path), e) })
+	t := newTable(foundTitles, a.Value.Entries, func(e fileapi.FileEntry) row { return s.entryRow(path.Join(a.Value.Share, e.Path), e) })
 	var notes []string
 	if other := a.Value.Namesake; other != "" {
 		notes = append(notes, shell.Command("To search another share of the same name: sudo btrmesh file find %s %s", other, req.Pattern))
@@ -73,13 +76,13 @@ func (s *session) findInShare(req control.FindFiles) error {
 }
 
 // findEverywhere prints the matches in all shares as they arrive. If there are none, it returns ifNone, unless that is nil.
-func (s *session) findEverywhere(req control.SearchFiles, ifNone error) error {
-	fromDisk := func(ctx context.Context, disk *browse.Backup, req control.SearchFiles, send func(control.FoundFiles) error) error {
+func (s *session) findEverywhere(req fileapi.SearchFiles, ifNone error) error {
+	fromDisk := func(ctx context.Context, disk *browse.Backup, req fileapi.SearchFiles, send func(fileapi.FoundFiles) error) error {
 		return disk.Browser(time.Now()).Search(ctx, req, send)
 	}
 	printed := map[string]bool{}
 	var found foundInShares
-	err := followOrRead(s, control.RouteFileSearch, fromDisk, req, func(a control.Answer[control.FoundFiles]) error {
+	err := followOrRead(s, control.RouteFileSearch, fromDisk, req, func(a control.Answer[fileapi.FoundFiles]) error {
 		if err := found.add(s, a); err != nil || s.json {
 			return err
 		}
@@ -109,7 +112,7 @@ func (s *session) findEverywhere(req control.SearchFiles, ifNone error) error {
 			return err
 		}
 	case !s.json:
-		gaps := each(found.last.Silent, func(one control.Silence) string { return say.Silence(one, found.last.Time) })
+		gaps := each(found.last.Silent, func(one problem.Silence) string { return say.Silence(one, found.last.Time) })
 		if err := s.note(gaps...); err != nil {
 			return err
 		}
@@ -119,7 +122,7 @@ func (s *session) findEverywhere(req control.SearchFiles, ifNone error) error {
 
 // explainNoMatch adds the result of the search in all shares to the error about a first word that names none.
 func explainNoMatch(notAShare error, searched control.Head) error {
-	e := control.AsError(notAShare).Fact("all shares were searched for both words instead, and no file matches")
+	e := problem.AsError(notAShare).Fact("all shares were searched for both words instead, and no file matches")
 	for _, gap := range searched.Silent {
 		e = e.Fact("%s", say.Silence(gap, searched.Time))
 	}
@@ -127,11 +130,11 @@ func explainNoMatch(notAShare error, searched control.Head) error {
 }
 
 // matchRow also says on a terminal what has become of a missing path.
-func (s *session) matchRow(name string, e control.FileEntry) row {
+func (s *session) matchRow(name string, e fileapi.FileEntry) row {
 	r := s.entryRow(name, e)
 	if e.MovedTo != "" {
 		r.cells[0].text += " (moved to " + e.MovedTo + ")"
-	} else if e.Since == control.FileDeleted {
+	} else if e.Since == fileapi.FileDeleted {
 		r.cells[0].text += " (deleted)"
 	}
 	return r
@@ -151,12 +154,12 @@ func (t *table) streamed(s screen, header bool) string {
 
 // listRecentDeletions prints the deletions in all shares, newest first. With --json, it includes the moved paths.
 func (s *session) listRecentDeletions() error {
-	fromDisk := func(ctx context.Context, disk *browse.Backup, req control.ListDeletions, send func(control.FoundFiles) error) error {
+	fromDisk := func(ctx context.Context, disk *browse.Backup, req fileapi.ListDeletions, send func(fileapi.FoundFiles) error) error {
 		return disk.Browser(time.Now()).RecentDeletions(ctx, req, send)
 	}
 	var found foundInShares
-	req := control.ListDeletions{Limit: control.MaxFilePage}
-	err := followOrRead(s, control.RouteFileDeletions, fromDisk, req, func(a control.Answer[control.FoundFiles]) error {
+	req := fileapi.ListDeletions{Limit: fileapi.MaxFilePage}
+	err := followOrRead(s, control.RouteFileDeletions, fromDisk, req, func(a control.Answer[fileapi.FoundFiles]) error {
 		return found.add(s, a)
 	})
 	if err != nil {
@@ -171,7 +174,7 @@ func (s *session) listRecentDeletions() error {
 }
 
 func (s *session) printDeletions(found foundInShares) error {
-	var deleted []control.FileEntry
+	var deleted []fileapi.FileEntry
 	var moved int64
 	for _, answer := range found.answers {
 		for _, e := range answer.Entries {
@@ -183,27 +186,27 @@ func (s *session) printDeletions(found foundInShares) error {
 			}
 		}
 	}
-	slices.SortFunc(deleted, func(a, b control.FileEntry) int {
-		return cmp.Or(control.NewestDeletionFirst(a, b), strings.Compare(a.Path, b.Path))
+	slices.SortFunc(deleted, func(a, b fileapi.FileEntry) int {
+		return cmp.Or(fileapi.NewestDeletionFirst(a, b), strings.Compare(a.Path, b.Path))
 	})
-	t := newTable(append(slices.Clone(foundTitles), "=GONE"), deleted, func(e control.FileEntry) row {
+	t := newTable(append(slices.Clone(foundTitles), "=GONE"), deleted, func(e fileapi.FileEntry) row {
 		return row{cells: append(s.entryRow(e.Path, e).cells, s.ago(e.GoneAt))}
 	})
 	var notes []string
 	if moved > 0 {
-		notes = append(notes, "Not listed: "+control.Count(moved, "path")+" that only moved. --json says where to.")
+		notes = append(notes, "Not listed: "+quantity.Count(moved, "path")+" that only moved. --json says where to.")
 	}
-	return s.list(found.last.Head, nil, t, fmt.Sprintf("Nothing was deleted in the last %d days.", control.RecentDays), notes...)
+	return s.list(found.last.Head, nil, t, fmt.Sprintf("Nothing was deleted in the last %d days.", fileapi.RecentDays), notes...)
 }
 
 // foundInShares collects the answers to a question to all shares.
 type foundInShares struct {
-	answers []control.FoundFiles // the last of each share
-	last    control.Answer[control.FoundFiles]
+	answers []fileapi.FoundFiles // the last of each share
+	last    control.Answer[fileapi.FoundFiles]
 }
 
 // add also prints the answer with --json.
-func (f *foundInShares) add(s *session, a control.Answer[control.FoundFiles]) error {
+func (f *foundInShares) add(s *session, a control.Answer[fileapi.FoundFiles]) error {
 	s.now = a.Time
 	f.last = a
 	if !a.Value.Partial {
@@ -218,7 +221,7 @@ func (f *foundInShares) add(s *session, a control.Answer[control.FoundFiles]) er
 // finish reports what the answers lack. advice is for a share whose answer was cut short.
 func (f *foundInShares) finish(s *session, advice string) error {
 	if len(f.answers) == 0 || f.last.Value.Pending > 0 {
-		return control.Errorf(control.CodeDaemonUnreachable, "the daemon stopped before every share was searched.")
+		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon stopped before every share was searched.")
 	}
 	var notes, failed []string
 	for _, answer := range f.answers {

@@ -13,6 +13,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/files/browse"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -28,7 +32,7 @@ func restoreCommand() *cli.Command {
 			if err := s.rejectEmpty(flagSinceTime); err != nil {
 				return err
 			}
-			return s.restorePath(control.RestoreFile{Missing: true, Undoable: true, Since: s.text(flagSinceTime), SkipMoved: s.has(flagSkipMoved)})
+			return s.restorePath(fileapi.RestoreFile{Missing: true, Undoable: true, Since: s.text(flagSinceTime), SkipMoved: s.has(flagSkipMoved)})
 		},
 	}.command()
 }
@@ -42,17 +46,17 @@ func fileRestoreFlags() []cli.Flag {
 	}
 }
 
-func runFileRestore(s *session) error { return s.restorePath(control.RestoreFile{}) }
+func runFileRestore(s *session) error { return s.restorePath(fileapi.RestoreFile{}) }
 
 // restorePath restores the path that the command line names, with the Missing, Since, SkipMoved and Undoable of mode.
-func (s *session) restorePath(mode control.RestoreFile) error {
+func (s *session) restorePath(mode fileapi.RestoreFile) error {
 	if err := s.rejectEmpty(flagAt, flagTo); err != nil {
 		return err
 	}
-	req := control.RestoreFile{
+	req := fileapi.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
 		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
-		Dry: s.dry, Missing: mode.Missing, Since: mode.Since, SkipMoved: mode.SkipMoved, Undoable: mode.Undoable,
+		DryRun: s.dry.DryRun, Missing: mode.Missing, Since: mode.Since, SkipMoved: mode.SkipMoved, Undoable: mode.Undoable,
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"
@@ -63,14 +67,14 @@ func (s *session) restorePath(mode control.RestoreFile) error {
 	return s.restoreFile(req, restoreFromDisk)
 }
 
-func (s *session) restoreFile(req control.RestoreFile, fromDisk diskHandler[control.RestoreFile, control.FileRestore]) error {
+func (s *session) restoreFile(req fileapi.RestoreFile, fromDisk diskHandler[fileapi.RestoreFile, fileapi.FileRestore]) error {
 	progress := restoreProgress{session: s}
 	err := followOrRead(s, control.RouteFileRestore, fromDisk, req, progress.update)
 	switch err, result := cmp.Or(err, progress.clear()), progress.last.Value; {
 	case err != nil:
 		return err
 	case !result.Done && !progress.last.DryRun:
-		return control.Errorf(control.CodeDaemonUnreachable, "the daemon stopped before the restore was complete.")
+		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon stopped before the restore was complete.")
 	case s.json:
 		return s.raw(progress.last.Raw)
 	default:
@@ -78,12 +82,12 @@ func (s *session) restoreFile(req control.RestoreFile, fromDisk diskHandler[cont
 	}
 }
 
-func restoreFromDisk(ctx context.Context, disk *browse.Backup, req control.RestoreFile, send func(control.FileRestore) error) error {
+func restoreFromDisk(ctx context.Context, disk *browse.Backup, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
 	return disk.Browser(time.Now()).Restore(ctx, req, send)
 }
 
 // fileRestoreLines describes the result of a restore, or the plan of a dry run.
-func (s *session) fileRestoreLines(r control.FileRestore) []string {
+func (s *session) fileRestoreLines(r fileapi.FileRestore) []string {
 	what := fmt.Sprintf("%s from %s on %s", r.To, s.snapshotLabel(r.FileSnapshot), enumerate(s.places(r.Locations...), "and"))
 	switch {
 	case r.Unchanged:
@@ -96,8 +100,8 @@ func (s *session) fileRestoreLines(r control.FileRestore) []string {
 		return []string{"Would restore " + what + " (nothing changed)"}
 	}
 	figures := []string{s.Units.Size(r.DoneBytes)}
-	if r.Type == control.FileDirectory {
-		figures = append(figures, control.Count(r.Entries, "path"))
+	if r.Type == fileapi.FileDirectory {
+		figures = append(figures, quantity.Count(r.Entries, "path"))
 	}
 	if r.ResumedBytes > 0 {
 		figures = append(figures, s.Units.Size(r.ResumedBytes)+" kept from an interrupted restore")
@@ -111,7 +115,7 @@ func (s *session) fileRestoreLines(r control.FileRestore) []string {
 	return append(lines, restoreNotes(r)...)
 }
 
-func restoreNotes(r control.FileRestore) (lines []string) {
+func restoreNotes(r fileapi.FileRestore) (lines []string) {
 	if r.LeftPaths > 0 {
 		lines = append(lines, detail("left", say.PathsLeft(r)))
 	}
@@ -125,13 +129,13 @@ func restoreNotes(r control.FileRestore) (lines []string) {
 }
 
 // missingLines describes a restore of the missing entries of a directory.
-func (s *session) missingLines(r control.FileRestore) []string {
+func (s *session) missingLines(r fileapi.FileRestore) []string {
 	lines := []string{"✓ " + say.FileRestored(r) + ", " + s.Units.Size(r.DoneBytes) + ":"}
 	switch {
 	case r.MissingPaths == 0:
 		lines = []string{say.FileRestored(r) + ". To replace changed files, add --at TIME --overwrite."}
 	case !r.Done:
-		lines = []string{fmt.Sprintf("Would restore %s in %s (nothing changed):", control.Count(r.MissingPaths, "missing path"), r.To)}
+		lines = []string{fmt.Sprintf("Would restore %s in %s (nothing changed):", quantity.Count(r.MissingPaths, "missing path"), r.To)}
 	}
 	mayBeParsed := !s.out.terminal && r.SinceAt.IsZero()
 	if mayBeParsed || len(r.Deletions) == 0 {
@@ -141,7 +145,7 @@ func (s *session) missingLines(r control.FileRestore) []string {
 }
 
 // movedLines lists the missing paths that have only moved.
-func movedLines(r control.FileRestore) []string {
+func movedLines(r fileapi.FileRestore) []string {
 	if r.MovedPaths == 0 {
 		return nil
 	}
@@ -153,7 +157,7 @@ func movedLines(r control.FileRestore) []string {
 }
 
 // deletionLines lists the missing paths by the time of their deletion.
-func (s *session) deletionLines(r control.FileRestore) (lines []string) {
+func (s *session) deletionLines(r fileapi.FileRestore) (lines []string) {
 	const maxGroups = 10
 	earlier := r.MissingPaths
 	for _, d := range r.Deletions[:min(len(r.Deletions), maxGroups)] {
@@ -162,7 +166,7 @@ func (s *session) deletionLines(r control.FileRestore) (lines []string) {
 		earlier -= d.Count
 	}
 	if earlier > 0 {
-		lines = append(lines, "  Deleted earlier: "+control.Count(earlier, "path"))
+		lines = append(lines, "  Deleted earlier: "+quantity.Count(earlier, "path"))
 	}
 	if len(r.Deletions) > 1 && r.SinceAt.IsZero() {
 		lines = append(lines, detail("note", "--since TIME selects only the recent deletions"))
@@ -182,12 +186,12 @@ func pathLines(indent string, first []string, count int64) []string {
 // restoreProgress shows a file restore as one repainted line on a terminal, and as occasional lines elsewhere.
 type restoreProgress struct {
 	*session
-	last             control.Answer[control.FileRestore]
+	last             control.Answer[fileapi.FileRestore]
 	started, printed time.Time
 	painted          bool
 }
 
-func (p *restoreProgress) update(a control.Answer[control.FileRestore]) error {
+func (p *restoreProgress) update(a control.Answer[fileapi.FileRestore]) error {
 	p.last = a
 	switch {
 	case p.json || a.Value.Done:
@@ -195,12 +199,12 @@ func (p *restoreProgress) update(a control.Answer[control.FileRestore]) error {
 	case p.started.IsZero():
 		p.started, p.printed = time.Now(), time.Now()
 		// Even with --quiet: a copy that was not searched may have a newer version.
-		gaps := each(a.Silent, func(one control.Silence) string { return say.Silence(one, a.Time) })
+		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time) })
 		_, err := io.WriteString(p.err.w, plain(gaps...))
 		return err
 	case p.err.terminal && !p.has(flagQuiet):
 		p.painted = true
-		_, err := io.WriteString(p.err.w, eraseLine+control.Plain(shorten(p.figures(a.Value), p.err.width)))
+		_, err := io.WriteString(p.err.w, eraseLine+shell.Plain(shorten(p.figures(a.Value), p.err.width)))
 		return err
 	case time.Since(p.printed) >= lineInterval:
 		p.printed = time.Now()
@@ -209,10 +213,10 @@ func (p *restoreProgress) update(a control.Answer[control.FileRestore]) error {
 	return nil
 }
 
-func (p *restoreProgress) figures(r control.FileRestore) string {
+func (p *restoreProgress) figures(r fileapi.FileRestore) string {
 	extent := " of " + p.Units.Size(r.SizeBytes)
-	if r.Type == control.FileDirectory {
-		extent = " in " + control.Count(r.Entries, "path")
+	if r.Type == fileapi.FileDirectory {
+		extent = " in " + quantity.Count(r.Entries, "path")
 	}
 	rate := p.Units.Rate(float64(r.DoneBytes) / time.Since(p.started).Seconds())
 	return fmt.Sprintf("%s  %s%s  %s", path.Base(r.To), p.Units.Size(r.DoneBytes), extent, rate)

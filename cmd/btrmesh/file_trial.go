@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -19,7 +20,7 @@ func runFileTest(s *session) error {
 	if err := s.rejectEmpty(flagTo); err != nil {
 		return err
 	}
-	req := control.TestRestore{Path: apiPath(s.arg(0)), Cwd: workingDir(), To: apiPath(s.text(flagTo)), Dry: s.dry}
+	req := fileapi.TestRestore{Path: apiPath(s.arg(0)), Cwd: workingDir(), To: apiPath(s.text(flagTo)), DryRun: s.dry.DryRun}
 	if req.To != "" && !path.IsAbs(req.To) {
 		req.To = path.Join(req.Cwd, req.To)
 	}

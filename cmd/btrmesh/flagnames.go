@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/input"
 )
 
@@ -112,12 +112,12 @@ var (
 )
 
 // readUnits reads iec, si or bytes.
-func readUnits(flag, text string) (control.Units, error) {
-	i := slices.Index([]string{control.IEC: "iec", control.SI: "si", control.Bytes: "bytes"}, parse.Normalize(text))
+func readUnits(flag, text string) (quantity.Units, error) {
+	i := slices.Index([]string{quantity.IEC: "iec", quantity.SI: "si", quantity.Bytes: "bytes"}, parse.Normalize(text))
 	if i < 0 {
 		return 0, input.Invalid(flag, text, "give iec, si or bytes")
 	}
-	return control.Units(i), nil
+	return quantity.Units(i), nil
 }
 
 // off is the flag value that removes a limit or window.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/files/browse"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -30,9 +31,9 @@ func followOrRead[Req, Resp any](
 		}
 		s.backup = backup
 	}
-	ctx, silent := control.WithSilences(s.ctx)
+	ctx, silent := problem.WithSilences(s.ctx)
 	for _, gap := range s.backup.Gaps {
-		control.NoteSilence(ctx, gap)
+		problem.NoteSilence(ctx, gap)
 	}
 	return handler(ctx, s.backup, req, func(value Resp) error {
 		head := control.NewHead(r.Kind, "", time.Now())

@@ -15,6 +15,7 @@ import (
 	"btrmesh/files/browse"
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
@@ -42,25 +43,25 @@ func (s *session) runWithFrom(run func(*session) error) error {
 	}
 	switch {
 	case s.given(flagFrom) && s.given(flagFromDisk):
-		return control.Usage("give either --from or --from-disk.")
+		return problem.Usage("give either --from or --from-disk.")
 	case s.given(flagFrom) && s.given(flagOn):
-		return control.Usage("give either --from or --on.")
+		return problem.Usage("give either --from or --on.")
 	case !s.readsBackup() && s.hasVaultSecrets():
-		return control.Usage("--key-file, --credentials, --cacert, --ssh-key and --host-key need --from.")
+		return problem.Usage("--key-file, --credentials, --cacert, --ssh-key and --host-key need --from.")
 	}
 	err := run(s)
 	if err != nil && s.readsBackup() && s.ctx.Err() != nil {
-		err = control.Errorf(control.CodeInterrupted, "interrupted.")
+		err = problem.Errorf(problem.CodeInterrupted, "interrupted.")
 	}
 	if s.backup == nil {
 		return err
 	}
 	defer s.backup.Close() //nolint:errcheck // opened for reading
-	if e, isExplained := errors.AsType[*control.Error](err); isExplained {
+	if e, isExplained := errors.AsType[*problem.Error](err); isExplained {
 		e.Hints = each(e.Hints, s.hintForBackup)
 	}
-	if err == nil && slices.ContainsFunc(s.backup.Gaps, func(gap control.Silence) bool { return gap.Incomplete }) {
-		return control.Errorf(control.CodeRestoreIncomplete, "some snapshots in %s cannot be read, so a newer version may exist.",
+	if err == nil && slices.ContainsFunc(s.backup.Gaps, func(gap problem.Silence) bool { return gap.Incomplete }) {
+		return problem.Errorf(problem.CodeRestoreIncomplete, "some snapshots in %s cannot be read, so a newer version may exist.",
 			s.backup.Location)
 	}
 	return err
@@ -116,13 +117,13 @@ func (s *session) openBackup() (*browse.Backup, error) {
 	case source == ondisk.FromVault:
 		return s.openVaultBackup(found.Vaults[0].Dir)
 	case source == ondisk.SeveralVaults:
-		return nil, s.withVaultsIn(dir, control.Errorf(control.CodeVaultNotFound, "%s holds several vaults. Name one of them.", dir))
+		return nil, s.withVaultsIn(dir, problem.Errorf(problem.CodeVaultNotFound, "%s holds several vaults. Name one of them.", dir))
 	case errors.Is(err, fs.ErrPermission):
-		return nil, control.Errorf(control.CodeNeedsRoot, "you may not read %s.", dir).Hint(s.lineFrom(dir))
+		return nil, problem.Errorf(problem.CodeNeedsRoot, "you may not read %s.", dir).Hint(s.lineFrom(dir))
 	case err != nil:
-		return nil, control.Errorf(control.CodeVaultNotFound, "%s cannot be read: %v.", dir, err)
+		return nil, problem.Errorf(problem.CodeVaultNotFound, "%s cannot be read: %v.", dir, err)
 	}
-	return nil, control.Errorf(control.CodeVaultNotFound, "there is no vault or backup disk at %s.", dir).
+	return nil, problem.Errorf(problem.CodeVaultNotFound, "there is no vault or backup disk at %s.", dir).
 		Fact("give the location on the recovery sheet, or the mount point of its disk; mount the disk first")
 }
 
@@ -142,12 +143,12 @@ func (s *session) openVaultBackup(location string) (*browse.Backup, error) {
 
 func (s *session) openDisk(dir string) (*browse.Backup, error) {
 	if s.hasVaultSecrets() {
-		return nil, s.withVaultsIn(dir, control.Usage("a backup disk takes no --key-file, --credentials, --cacert, --ssh-key or --host-key."))
+		return nil, s.withVaultsIn(dir, problem.Usage("a backup disk takes no --key-file, --credentials, --cacert, --ssh-key or --host-key."))
 	}
-	ctx, gaps := control.WithSilences(s.ctx)
+	ctx, gaps := problem.WithSilences(s.ctx)
 	disk, err := browse.OpenDisk(ctx, dir)
 	if err != nil {
-		return nil, s.withVaultsIn(dir, control.AsError(err))
+		return nil, s.withVaultsIn(dir, problem.AsError(err))
 	}
 	backup := disk.Backup()
 	backup.Gaps = gaps()
@@ -155,7 +156,7 @@ func (s *session) openDisk(dir string) (*browse.Backup, error) {
 }
 
 // withVaultsIn makes an error lead to the vaults that are at dir or directly below it, if there are any.
-func (s *session) withVaultsIn(dir string, e *control.Error) *control.Error {
+func (s *session) withVaultsIn(dir string, e *problem.Error) *problem.Error {
 	found, _ := ondisk.Inspect(s.ctx, dir) // e says why dir cannot be used
 	if vaults := found.Dirs(); len(vaults) > 0 {
 		e.Facts = each(vaults, func(vault string) string { return vault + " holds a vault, which --from reads with its recovery key" })

@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -57,10 +58,10 @@ func (s *session) gatewaySettings(g control.Gateways) string {
 
 func (s *session) clientState(c control.GatewayClient) string {
 	if c.State == control.GatewayInvited {
-		return "invited; the code expires in " + control.InWords(c.ExpiresAt.Sub(s.now))
+		return "invited; the code expires in " + quantity.InWords(c.ExpiresAt.Sub(s.now))
 	}
 	return fmt.Sprintf("%s%s, ID %s; %s to it, %s carried", c.State, say.Prefixed(" from ", c.Address), shortID(c.ID).text,
-		control.Count(c.Connections, "connection"), s.Size("%s", &c.CarriedBytes))
+		quantity.Count(c.Connections, "connection"), s.Size("%s", &c.CarriedBytes))
 }
 
 func usedGatewayState(g control.UsedGateway) string {

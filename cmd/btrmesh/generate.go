@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -58,7 +59,7 @@ func runGenerateSamba(s *session) error {
 func runCompletion(s *session) error {
 	shell := s.arg(0)
 	if !slices.Contains([]string{"bash", "zsh", "fish"}, shell) {
-		return withUsage(s.line, control.Usage("unsupported shell %q; use bash, zsh or fish.", shell))
+		return withUsage(s.line, problem.Usage("unsupported shell %q; use bash, zsh or fish.", shell))
 	}
 	return s.asset("completion." + shell)
 }

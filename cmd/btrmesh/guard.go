@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -76,7 +77,7 @@ func runReplicaGuard(s *session) error {
 			lines = append(lines, "  "+say.Routine(control.Routine{Share: c.Replica, Files: c.RoutineFiles}))
 		}
 		if n := int64(len(c.Acknowledged)); n > 0 {
-			lines = append(lines, "  Acknowledged "+control.Count(n, "mass change")+"; snapshot list shows how long they stay pinned.")
+			lines = append(lines, "  Acknowledged "+quantity.Count(n, "mass change")+"; snapshot list shows how long they stay pinned.")
 		}
 		return lines
 	})

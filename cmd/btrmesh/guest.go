@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -46,7 +47,7 @@ func (s *session) optional(flag parsedFlag[int64]) *int64 {
 
 func (s *session) termsOf(g control.Guest) string {
 	return fmt.Sprintf("may store %s in %s. Its deleted files are kept for %s.", s.Size("%s", &g.QuotaBytes), g.Directory,
-		control.Duration(time.Duration(g.MinKeepSeconds)*time.Second))
+		quantity.Duration(time.Duration(g.MinKeepSeconds)*time.Second))
 }
 
 func indentedWarnings(warnings []string) []string {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -29,7 +30,7 @@ func runTaskHandOver(s *session) error {
 	case err != nil:
 		return err
 	case display.last.Done == nil:
-		return control.Errorf(control.CodeRunFailed, "the daemon did not report the end of the handover.").
+		return problem.Errorf(problem.CodeRunFailed, "the daemon did not report the end of the handover.").
 			Hint(shell.Command("sudo btrmesh task handover %s", req.Task))
 	}
 	done := *display.last.Done

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 )
 
 // helpWidth is the column at which help text wraps.
@@ -46,7 +46,7 @@ func (t topic) find(words []string) (topic, error) {
 	for _, word := range words {
 		next := t.Command.Command(word)
 		if next == nil {
-			near := control.Nearest(word, each(t.Subcommands, func(c *cli.Command) string { return c.Name }))
+			near := problem.Nearest(word, each(t.Subcommands, func(c *cli.Command) string { return c.Name }))
 			return t, fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, t.fullName()+" --help")
 		}
 		t = t.child(next)

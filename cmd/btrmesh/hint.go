@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // withWholeCommands replaces each hint that is only a flag, such as "--as photos-2", with the command line that
 // has this flag. The daemon cannot do so, because it does not know the line.
-func withWholeCommands(e *control.Error, line []string) *control.Error {
+func withWholeCommands(e *problem.Error, line []string) *problem.Error {
 	for i, hint := range e.Hints {
 		if !strings.HasPrefix(hint, "--") {
 			continue

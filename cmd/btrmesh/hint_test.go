@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 func TestWithWholeCommands(t *testing.T) {
@@ -15,7 +15,7 @@ func TestWithWholeCommands(t *testing.T) {
 		{"restore -- -a", "--overwrite", "sudo btrmesh restore --overwrite -- -a"},
 		{"task list", "btrmesh status", "btrmesh status"},
 	} {
-		e := withWholeCommands(control.Usage("failed.").Hint(c.hint), strings.Fields("btrmesh "+c.line))
+		e := withWholeCommands(problem.Usage("failed.").Hint(c.hint), strings.Fields("btrmesh "+c.line))
 		if e.Hints[0] != c.want {
 			t.Errorf("hint %q for %q = %q, want %q", c.hint, c.line, e.Hints[0], c.want)
 		}

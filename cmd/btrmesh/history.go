@@ -7,8 +7,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/text/say"
 )
 
@@ -39,7 +40,7 @@ func runTotals(s *session) error {
 	isFiltered := s.has(flagAll) || s.has(flagSend) || s.has(flagReceive) || s.has(flagFailed) ||
 		s.text(flagTask) != "" || s.seconds(flagSince) != 0 || s.number(flagLimit) != 0
 	if isFiltered {
-		return control.Usage("--totals covers all local runs, and cannot be used with a filter.")
+		return problem.Usage("--totals covers all local runs, and cannot be used with a filter.")
 	}
 	req := control.TotalsRequest{Range: control.Range(s.text(flagTotals))}
 	return list(s, control.RouteTotals, req, "", []string{"=FROM", ">SENT", ">RECEIVED", ">SUCCEEDED", ">FAILED"}, func(t control.Total) row {
@@ -61,7 +62,7 @@ func runHistory(s *session) error {
 		Task: s.text(flagTask),
 	}
 	if req.Send && req.Receive {
-		return control.Usage("--send and --receive cannot be used together.")
+		return problem.Usage("--send and --receive cannot be used together.")
 	}
 	return s.history(control.RouteHistory, req, "No matching runs. Start a task: sudo btrmesh task run TASK --wait",
 		[]string{
@@ -151,7 +152,7 @@ func runEvents(s *session) error {
 		return nil
 	})
 	if s.ctx.Err() != nil {
-		return exitError(control.ExitInterrupted)
+		return exitError(problem.ExitInterrupted)
 	}
 	if err != nil || s.json || req.Follow {
 		return err

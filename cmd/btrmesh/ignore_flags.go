@@ -6,9 +6,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/ignore"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/problem"
 )
 
 const (
@@ -22,7 +22,7 @@ func loadIgnoreFiles(c *cli.Context) error {
 	for _, name := range c.StringSlice(flagIgnoreFrom.name()) {
 		patterns, err := readIgnoreFile(name, c.App.Reader)
 		if err != nil {
-			return fail.Unreadable(control.Usage("cannot use --ignore-from %.200q: %v.", name, err), err)
+			return fail.Unreadable(problem.Usage("cannot use --ignore-from %.200q: %v.", name, err), err)
 		}
 		if err := c.Set(flagIgnore.name(), string(patterns)); err != nil {
 			return err

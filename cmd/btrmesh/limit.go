@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -41,7 +43,7 @@ func (s *session) limitArgument() (int64, error) {
 	rate, wrong := input.Rate("the limit", s.arg(1))
 	wrong = cmp.Or(wrong, warnOfDoubt(s.line, "bwlimit", s.arg(1)))
 	if wrong != nil {
-		return 0, withUsage(s.line, control.AsError(wrong))
+		return 0, withUsage(s.line, problem.AsError(wrong))
 	}
 	return rate, nil
 }
@@ -57,7 +59,7 @@ type limitChange struct {
 func (s *session) limitLines(c limitChange) []string {
 	end := "."
 	if c.runs > 0 {
-		end = ". Applied to " + control.Count(c.runs, "active run") + "."
+		end = ". Applied to " + quantity.Count(c.runs, "active run") + "."
 	}
 	switch {
 	case c.isUnchanged:

@@ -10,9 +10,10 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	_ "time/tzdata" // the container image has no zone files
+	_ "time/tzdata"
 
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -32,21 +33,21 @@ func main() {
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	err := execute(args, stdin, stdout, stderr)
 	if err == nil {
-		return control.ExitOK
+		return problem.ExitOK
 	}
 	if silent, ok := errors.AsType[exitError](err); ok {
 		return int(silent)
 	}
-	e := withWholeCommands(withAlternatives(control.AsError(err), args), args)
-	if e.Code == control.CodeReadOnlyUser || e.Code == control.CodeSocketDenied { // the daemon does not know the line to suggest
-		e = control.Fail(e.Code, "socket", e.Args["socket"], "cures", withSudo(args))
+	e := withWholeCommands(withAlternatives(problem.AsError(err), args), args)
+	if e.Code == problem.CodeReadOnlyUser || e.Code == problem.CodeSocketDenied { // the daemon does not know the line to suggest
+		e = problem.Fail(e.Code, "socket", e.Args["socket"], "cures", withSudo(args))
 	}
 	text := container.Hints(e.Text())
 	if wantsJSON(args) {
-		text = string(e.JSON())
+		text = string(control.EncodeError(e))
 	}
 	if _, err := io.WriteString(stderr, text); err != nil {
-		return control.ExitFailure // stderr is unusable
+		return problem.ExitFailure // stderr is unusable
 	}
 	return e.Exit
 }

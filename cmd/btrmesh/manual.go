@@ -6,7 +6,7 @@ import (
 
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // exitCodes documents every exit code.
@@ -14,20 +14,20 @@ var exitCodes = []struct {
 	code    int
 	meaning string
 }{
-	{control.ExitOK, "Success."},
-	{control.ExitFailure, "A failure that has no more specific code."},
-	{control.ExitUsage, "Invalid command line or configuration, or a confirmation was not given."},
-	{control.ExitNoDaemon, "The local daemon is unreachable."},
-	{control.ExitNotAllowed, "Permission denied, locally or by another appliance."},
-	{control.ExitNotFound, "The named object, such as a share or task, does not exist."},
-	{control.ExitConflict, "The current state does not allow the operation."},
-	{control.ExitUnreachable, "Another appliance is unreachable."},
-	{control.ExitTransfer, "A transfer failed, was cancelled or was paused."},
-	{control.ExitDegraded, "`status --check` found a degraded condition."},
-	{control.ExitCritical, "`status --check` found a critical condition."},
-	{control.ExitFaulty, "A `doctor` check failed."},
-	{control.ExitTimeout, "The daemon did not answer within `--timeout`."},
-	{control.ExitInterrupted, "The command was interrupted, for example by Ctrl-C."},
+	{problem.ExitOK, "Success."},
+	{problem.ExitFailure, "A failure that has no more specific code."},
+	{problem.ExitUsage, "Invalid command line or configuration, or a confirmation was not given."},
+	{problem.ExitNoDaemon, "The local daemon is unreachable."},
+	{problem.ExitNotAllowed, "Permission denied, locally or by another appliance."},
+	{problem.ExitNotFound, "The named object, such as a share or task, does not exist."},
+	{problem.ExitConflict, "The current state does not allow the operation."},
+	{problem.ExitUnreachable, "Another appliance is unreachable."},
+	{problem.ExitTransfer, "A transfer failed, was cancelled or was paused."},
+	{problem.ExitDegraded, "`status --check` found a degraded condition."},
+	{problem.ExitCritical, "`status --check` found a critical condition."},
+	{problem.ExitFaulty, "A `doctor` check failed."},
+	{problem.ExitTimeout, "The daemon did not answer within `--timeout`."},
+	{problem.ExitInterrupted, "The command was interrupted, for example by Ctrl-C."},
 }
 
 // runManual prints the manual page in roff format.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -153,7 +154,7 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 	case err != nil:
 		return err
 	case last.EndedAt.IsZero():
-		return control.Errorf(control.CodeInterrupted, "the daemon stopped before the %s ended.", s.line.Command.Name).
+		return problem.Errorf(problem.CodeInterrupted, "the daemon stopped before the %s ended.", s.line.Command.Name).
 			Fact("repeat the command to complete it")
 	}
 	for i, c := range last.Shares {

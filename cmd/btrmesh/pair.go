@@ -9,10 +9,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
 )
@@ -50,7 +52,7 @@ func grantFlags(text string) []cli.Flag {
 // checkGrant rejects a quota without a pool.
 func (s *session) checkGrant() error {
 	if s.given(flagQuota) && s.text(flagReceiveInto) == "" {
-		return control.Usage("--quota needs --receive-into.")
+		return problem.Usage("--quota needs --receive-into.")
 	}
 	return nil
 }
@@ -97,7 +99,7 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 		}
 		return slices.Concat([]string{
 			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text,
-				control.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
+				quantity.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
 			grants, where, "",
 		}, commands, otherNetworkLines(i.Gateway))
 	})
@@ -146,7 +148,7 @@ func runPairJoin(s *session) error {
 			return err
 		}
 		if code, address = input.Invite(typed); code == "" {
-			return control.Usage("there is no code on stdin.")
+			return problem.Usage("there is no code on stdin.")
 		}
 	}
 	return ask(s, control.RouteJoin, control.JoinMesh{
@@ -179,7 +181,7 @@ func joinedLines(j control.Joined) []string {
 	lines := []string{
 		first,
 		"✓ paired with " + j.Inviter + "; " + j.Self + " is now one of " +
-			control.Count(int64(len(j.Appliances)), "appliance") + ": " + strings.Join(j.Appliances, ", ") + ".",
+			quantity.Count(int64(len(j.Appliances)), "appliance") + ": " + strings.Join(j.Appliances, ", ") + ".",
 	}
 	mine := "  " + j.Inviter + " has not granted " + j.Self + " access to any pool."
 	if j.MayWriteInto != "" {
@@ -230,7 +232,7 @@ func runPairList(s *session) error {
 			}
 			return row{false, []cell{
 				intCell(i.Number), s.at(i.CreatedAt),
-				timeCell(i.ExpiresAt, "in "+control.Duration(i.ExpiresAt.Sub(s.now).Truncate(time.Second))),
+				timeCell(i.ExpiresAt, "in "+quantity.Duration(i.ExpiresAt.Sub(s.now).Truncate(time.Second))),
 				textCell(i.ReceiveInto), s.bytes(i.QuotaBytes), usedBy,
 			}}
 		})

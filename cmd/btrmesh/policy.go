@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
@@ -75,7 +76,7 @@ func (s *session) policyLines(done string) func(control.PolicyChange) []string {
 func runPolicyAdd(s *session) error {
 	return ask(s, control.RoutePolicyAdd, s.policyRequest(s.dry), func(c control.PolicyChange) []string {
 		selected, _ := s.Selected(c.Policy)
-		return s.policyLines("added; it selects " + control.Count(selected, "share"))(c)
+		return s.policyLines("added; it selects " + quantity.Count(selected, "share"))(c)
 	})
 }
 
@@ -108,7 +109,7 @@ func (s *session) policyState(p control.Policy) string {
 		return "disabled"
 	}
 	selected, met := s.Selected(p)
-	return fmt.Sprintf("met for %d of %s", met, control.Count(selected, "share"))
+	return fmt.Sprintf("met for %d of %s", met, quantity.Count(selected, "share"))
 }
 
 func runPolicyList(s *session) error {

@@ -9,6 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -71,7 +73,7 @@ func scopeFlags() []cli.Flag {
 // checkScope rejects --on together with --all.
 func (s *session) checkScope() error {
 	if s.has(flagAll) && s.given(flagOn) {
-		return control.Usage("--on and --all cannot be used together.")
+		return problem.Usage("--on and --all cannot be used together.")
 	}
 	return nil
 }
@@ -139,7 +141,7 @@ func (s *session) targetsCell(share control.Share) cell {
 // checkGrantee requires an appliance or --all-members.
 func (s *session) checkGrantee(command string) error {
 	if s.arg(1) == "" && !s.has(flagAllMembers) {
-		return control.Usage("%s needs APPLIANCE or --all-members.", command).Hint("btrmesh " + command + " --help")
+		return problem.Usage("%s needs APPLIANCE or --all-members.", command).Hint("btrmesh " + command + " --help")
 	}
 	return nil
 }
@@ -232,10 +234,10 @@ func runPoolDeny(s *session) error {
 			text = "✓ Only members with a grant of their own may now write into " + c.Pool + "."
 		}
 		if c.StoppedRuns > 0 {
-			text += " " + control.Count(c.StoppedRuns, "incoming run") + " stopped."
+			text += " " + quantity.Count(c.StoppedRuns, "incoming run") + " stopped."
 		}
 		if c.Replicas > 0 {
-			text += " " + control.Count(c.Replicas, "replica") + " kept."
+			text += " " + quantity.Count(c.Replicas, "replica") + " kept."
 		}
 		return []string{text + " Undo: " + allowCommand(c)}
 	})
@@ -264,7 +266,7 @@ func runPoolAdopt(s *session) error {
 		return []string{result + " Its contents are unchanged."}
 	})
 	if err == nil && len(leftOut) > 0 {
-		return control.Errorf(control.CodeRestoreIncomplete, "not every share continues: %s.", btrfs.Some(leftOut))
+		return problem.Errorf(problem.CodeRestoreIncomplete, "not every share continues: %s.", btrfs.Some(leftOut))
 	}
 	return err
 }
@@ -279,7 +281,7 @@ func runPoolForget(s *session) error {
 		}
 		return s.confirm("pool", p.Pool, append([]string{"This will " + p.Plan.Would + "."}, factLines(p.Plan.Facts)...)...)
 	}, func(p control.ForgottenPool) []string {
-		result := "✓ Forgot pool " + p.Pool + ", and archived " + control.Count(int64(len(p.Archived)), "task") + ". Their copies stay."
+		result := "✓ Forgot pool " + p.Pool + ", and archived " + quantity.Count(int64(len(p.Archived)), "task") + ". Their copies stay."
 		if p.Unchanged {
 			result = "No task waits for pool " + p.Pool + "; nothing changed."
 		}

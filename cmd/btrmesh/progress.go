@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -88,7 +89,7 @@ func (b *progressBar) paint(lines ...string) error {
 	erase := eraseLine + strings.Repeat(lineUp+eraseLine, b.extraLines)
 	b.printed = time.Now()
 	b.extraLines = max(len(lines)-1, 0)
-	fitted := each(lines, func(line string) string { return control.Plain(shorten(line, b.err.width)) })
+	fitted := each(lines, func(line string) string { return shell.Plain(shorten(line, b.err.width)) })
 	_, err := io.WriteString(b.err.w, erase+strings.Join(fitted, "\n"))
 	return err
 }

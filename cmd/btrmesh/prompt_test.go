@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/ptytest"
 )
 
@@ -25,7 +25,7 @@ func TestInterrupt_StopsPrompt(t *testing.T) {
 	cancel()
 	s := &session{ctx: ctx, in: silent}
 	_, err = s.typed()
-	if code, ok := errors.AsType[exitError](err); !ok || code != control.ExitInterrupted {
+	if code, ok := errors.AsType[exitError](err); !ok || code != problem.ExitInterrupted {
 		t.Errorf("the question ends with %v", err)
 	}
 	if err := errors.Join(person.Close(), silent.Close()); err != nil {

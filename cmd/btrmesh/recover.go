@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -35,10 +36,10 @@ func recoverCommand() *cli.Command {
 
 func runRecover(s *session) error {
 	if s.has(flagTest) && s.dry.DryRun {
-		return control.Usage("give either --test or --dry-run.")
+		return problem.Usage("give either --test or --dry-run.")
 	}
 	if !s.given(flagFrom) && (s.hasVaultSecrets() || s.given(flagAsOf) || s.given(flagAt)) {
-		return control.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key, --at and --as-of need --from.")
+		return problem.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key, --at and --as-of need --from.")
 	}
 	scope := &control.RecoveryScope{Shares: s.args()}
 	if s.given(flagFrom) {
@@ -166,7 +167,7 @@ func testRecovery(s *session, req control.Recover) error {
 	case err != nil:
 		return err
 	case last.EndedAt.IsZero():
-		return control.Errorf(control.CodeInterrupted, "the daemon stopped before the test ended.")
+		return problem.Errorf(problem.CodeInterrupted, "the daemon stopped before the test ended.")
 	}
 	if lines := s.recoveryTestLines(last); !s.json && len(lines) > 0 {
 		if err := s.block(lines...); err != nil {
@@ -199,21 +200,21 @@ func (s *session) recoveryTestLines(test control.RecoveryTest) (lines []string) 
 }
 
 // unsearched returns the error for a plan that does not cover every place, or nil.
-func (s *session) unsearched(gaps []control.Silence) error {
+func (s *session) unsearched(gaps []problem.Silence) error {
 	if len(gaps) == 0 {
 		return nil
 	}
-	e := control.Errorf(control.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched in full.")
+	e := problem.Errorf(problem.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched in full.")
 	for _, gap := range gaps {
 		e = e.Fact("%s%s: %s", gap.Appliance, say.Prefixed(":", gap.Pool), gap.Reason)
 		if gap.Hint != "" {
 			e = e.Hint(gap.Hint)
 		}
 	}
-	if slices.ContainsFunc(gaps, func(gap control.Silence) bool { return gap.RetryAt.IsZero() }) {
+	if slices.ContainsFunc(gaps, func(gap problem.Silence) bool { return gap.RetryAt.IsZero() }) {
 		return e.Hint("btrmesh pool list --all")
 	}
-	last := slices.MaxFunc(gaps, func(a, b control.Silence) int { return a.RetryAt.Compare(b.RetryAt) })
+	last := slices.MaxFunc(gaps, func(a, b problem.Silence) int { return a.RetryAt.Compare(b.RetryAt) })
 	return e.Hint("once the lock has expired, after " + s.Moment(last.RetryAt.Add(time.Second)) + ": " + s.repeatedRecovery())
 }
 

@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // openSource prepares the place that --from names, and completes scope. It reports false if a dry run ends with that.
@@ -33,7 +33,7 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	case isVault:
 		return s.openVault(from, scope)
 	case s.hasVaultSecrets() || s.given(flagAsOf):
-		return false, control.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key and --as-of " +
+		return false, problem.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key and --as-of " +
 			"need the location of a vault in --from.")
 	case isInvite:
 		scope.Sender, err = s.joinAsSuccessor(from)
@@ -63,14 +63,14 @@ var vaultLocation = regexp.MustCompile(`^(/|(s3|rest|sftp|friend):)|://`)
 // joinAsSuccessor pairs with the appliance that has printed a code, unless an earlier command has done so. It returns its ID.
 func (s *session) joinAsSuccessor(code string) (string, error) {
 	if s.dry.DryRun || s.has(flagTest) {
-		return "", control.Usage("the copies behind a code can be seen only after pairing.").Hint("sudo btrmesh pair join CODE --at HOST")
+		return "", problem.Usage("the copies behind a code can be seen only after pairing.").Hint("sudo btrmesh pair join CODE --at HOST")
 	}
 	if err := checkRequired(s.line, flagAt); err != nil {
 		return "", err
 	}
 	invite, err := certs.ParseInviteFor(certs.ForMesh, code)
 	if err != nil {
-		return "", control.Usage("%v.", err)
+		return "", problem.Usage("%v.", err)
 	}
 	members, err := call(s, control.RouteAppliances, control.AppliancesRequest{})
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *session) checkRecoverable(scope control.RecoveryScope) error {
 	if err != nil || !plan.Value.Blocked {
 		return err
 	}
-	return fail.NothingToRecover(plan.Value)
+	return control.NothingToRecover(plan.Value)
 }
 
 func (s *session) takeOverVault(req control.AddVault) error {

@@ -12,7 +12,7 @@ import (
 	"text/template"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent -update"
@@ -153,13 +153,13 @@ func routeRows(t *testing.T, api surface) string {
 // errorRows takes the meaning of each error code from the comment on its constant.
 func errorRows(t *testing.T, api surface) string {
 	t.Helper()
-	source := readText(t, "../../mesh/core/control/code.go")
+	source := readText(t, "../../internal/problem/code.go")
 	return strings.Join(each(api.matching(`^error (\w+)`), func(code string) string {
 		comment := regexp.MustCompile(`"` + code + `" +// (.+)`).FindStringSubmatch(source)
 		if comment == nil {
 			t.Fatalf("error code %s has no comment in code.go", code)
 		}
-		e := control.Errorf(code, "text")
+		e := problem.Errorf(code, "text")
 		return tableRow(codeSpan(code), fmt.Sprint(e.Exit), fmt.Sprint(e.Status()), comment[1])
 	}), "")
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -120,7 +122,7 @@ func runReplicaPath(s *session) error {
 		return err
 	}
 	if a.Value[0].Path == "" {
-		return control.Usage("%s is in a vault, so its snapshots have no path.", s.arg(0)).
+		return problem.Usage("%s is in a vault, so its snapshots have no path.", s.arg(0)).
 			Fact("file ls and file restore can read from a vault")
 	}
 	if err := s.protectPath(a.Value[0].Name); err != nil {
@@ -141,7 +143,7 @@ func (s *session) protectPath(snapshot string) error {
 	a, err := call(s, control.RouteSnapshotPin, control.PinSnapshot{Share: s.arg(0), Snapshot: snapshot, ForPath: true, PinTerms: terms})
 	switch {
 	case err != nil:
-		return s.note("warning: retention may delete this snapshot while you read it: " + control.AsError(err).Msg)
+		return s.note("warning: retention may delete this snapshot while you read it: " + problem.AsError(err).Msg)
 	case s.err.terminal:
 		return s.note("Snapshot " + snapshot + " is kept until at least " + s.Moment(a.Value.Pin.Until) + ".")
 	}
@@ -182,7 +184,7 @@ func testRestore(s *session) error {
 	}
 	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.%s",
 		withNested(done), done.Verified.Compared,
-		s.Units.Size(done.Verified.ReadBytes), control.Duration(done.EndedAt.Sub(done.StartedAt)), say.Prefixed(" Warning: ", done.Warning))
+		s.Units.Size(done.Verified.ReadBytes), quantity.Duration(done.EndedAt.Sub(done.StartedAt)), say.Prefixed(" Warning: ", done.Warning))
 }
 
 // withNested names the replica of a successful verification and counts the nested ones.
@@ -217,7 +219,7 @@ func runReplicaPromote(s *session) error {
 		return err
 	}
 	reverseErr := s.reverse(control.ReverseReplica{Replica: s.arg(0), EverySeconds: back})
-	if err != nil && reverseErr != nil && control.AsError(reverseErr).Code == control.CodeNotPromoted {
+	if err != nil && reverseErr != nil && problem.AsError(reverseErr).Code == problem.CodeNotPromoted {
 		return err // it concerns a nested subvolume
 	}
 	return reverseErr
@@ -226,9 +228,9 @@ func runReplicaPromote(s *session) error {
 // isPromotedAs reports whether err says that the requested promotion is done, as it is after an interrupted
 // command. An empty share stands for any name.
 func isPromotedAs(err error, share string) bool {
-	e := control.AsError(err)
+	e := problem.AsError(err)
 	promoted := e.Args["share"]
-	return e.Code == control.CodeReplicaPromoted && promoted != "" && (share == "" || share == promoted)
+	return e.Code == problem.CodeReplicaPromoted && promoted != "" && (share == "" || share == promoted)
 }
 
 func runReplicaDelete(s *session) error {
@@ -238,10 +240,10 @@ func runReplicaDelete(s *session) error {
 	return askConfirmed(s, control.RouteReplicaDelete, req, func(r control.DeletedReplica) error {
 		return s.confirm("replica", r.Replica, s.withLosses(r.History,
 			fmt.Sprintf("This permanently deletes %s with %s from pool %s. The newest is from %s.%s",
-				r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))...)
+				r.Replica, quantity.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))...)
 	}, func(r control.DeletedReplica) []string {
 		return s.withLosses(r.History, fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is freed in about a minute.%s",
-			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r)))
+			r.Replica, quantity.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r)))
 	})
 }
 
@@ -282,7 +284,7 @@ func runReplicaVerify(s *session) error {
 		return shell.Command("the verification continues in the background. "+
 			"Follow it: btrmesh replica verify %s --deep; stop it: sudo btrmesh replica verify %s --cancel", name, name)
 	})
-	if ended, ok := errors.AsType[*control.Error](err); ok && s.has(flagCancel) && ended.Code == control.CodeRunCancelled {
+	if ended, ok := errors.AsType[*problem.Error](err); ok && s.has(flagCancel) && ended.Code == problem.CodeRunCancelled {
 		return s.note("✓ the verification of " + done.Subject + " was cancelled.")
 	}
 	if err != nil || s.json || done.Verified == nil {
@@ -323,7 +325,7 @@ func runReplicaRepair(s *session) error {
 	for _, one := range append([]control.NestedVerification{outer}, v.Nested...) {
 		if one.Repair.Files > 0 {
 			lines = append(lines, fmt.Sprintf("✓ Repaired %s of %s (%s fetched). The new snapshot %s equals the source.",
-				control.Count(one.Repair.Files, "file"), one.Replica, s.Units.Size(one.Repair.FetchedBytes), one.Compared))
+				quantity.Count(one.Repair.Files, "file"), one.Replica, s.Units.Size(one.Repair.FetchedBytes), one.Compared))
 		}
 	}
 	return s.block(lines...)

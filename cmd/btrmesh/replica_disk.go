@@ -8,9 +8,11 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/files/browse"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // listOrRead is like list, but with --from it gets the items from read.
@@ -69,7 +71,7 @@ func findNamed(all []namedReplica, given string) (namedReplica, error) {
 	preferred := func(r namedReplica) string { return r.addresses[0] }
 	switch len(matches) {
 	case 0:
-		return control.Find("replica", given, all, preferred)
+		return problem.Find("replica", given, all, preferred)
 	case 1:
 		return matches[0], nil
 	}
@@ -109,16 +111,17 @@ func snapshotsOnDisk(backup *browse.Backup, req control.SnapshotsRequest) (list 
 // restoreReplicaFromDisk copies a replica to the path in --as.
 func (s *session) restoreReplicaFromDisk() error {
 	if !path.IsAbs(s.text(flagAs)) || s.has(flagTest) {
-		return control.Usage("with --from or --from-disk, give the absolute path of the new share with --as, and omit --test.")
+		return problem.Usage("with --from or --from-disk, give the absolute path of the new share with --as, and omit --test.")
 	}
 	if err := checkNameOnRockstor(path.Clean(s.text(flagAs))); err != nil {
 		return err
 	}
-	req := control.RestoreFile{
-		Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(), Dry: s.dry,
+	req := fileapi.RestoreFile{
+		Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(),
+		DryRun: s.dry.DryRun,
 	}
 	return s.restoreFile(req, func(
-		ctx context.Context, backup *browse.Backup, req control.RestoreFile, send func(control.FileRestore) error,
+		ctx context.Context, backup *browse.Backup, req fileapi.RestoreFile, send func(fileapi.FileRestore) error,
 	) error {
 		browser := backup.Browser(time.Now())
 		browser.Subvolumes = true

@@ -4,9 +4,9 @@ import (
 	"os"
 	"path"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/machine/rockstor"
-	"btrmesh/mesh/core/fail"
 )
 
 // checkNameOnRockstor applies Rockstor's rules to the absolute path of a share that is restored without the daemon.

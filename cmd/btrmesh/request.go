@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -144,7 +145,7 @@ func (s *session) list(h control.Head, raw []byte, t *table, none string, notes 
 	if s.json {
 		return s.raw(raw)
 	}
-	beside := append(each(h.Silent, func(one control.Silence) string { return say.Silence(one, h.Time) }), notes...)
+	beside := append(each(h.Silent, func(one problem.Silence) string { return say.Silence(one, h.Time) }), notes...)
 	if len(t.rows) == 0 && len(h.Silent) == 0 { // an unreachable appliance may have rows
 		beside = append(beside, none)
 	}

@@ -7,9 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/text/say"
 )
 
@@ -69,7 +70,7 @@ func startedLines(r control.RunStarted) []string {
 
 // awaitRuns follows each run to its end. It returns the first failure, which mentions the others.
 func (s *session) awaitRuns(all []control.RunStarted) error {
-	var first *control.Error
+	var first *problem.Error
 	for _, started := range all {
 		if started.Waiting != "" {
 			if err := s.note(startedLines(started)...); err != nil {
@@ -82,9 +83,9 @@ func (s *session) awaitRuns(all []control.RunStarted) error {
 		case len(all) == 1 || s.ctx.Err() != nil:
 			return err
 		case first == nil:
-			first = control.AsError(err).Fact("in task %s", started.Task)
+			first = problem.AsError(err).Fact("in task %s", started.Task)
 		default:
-			first = first.Fact("also in task %s: %s", started.Task, control.AsError(err).Msg)
+			first = first.Fact("also in task %s: %s", started.Task, problem.AsError(err).Msg)
 		}
 	}
 	if first != nil {
@@ -122,7 +123,7 @@ func (s *session) awaitRun(started control.RunStarted) error {
 		}
 		return s.say("✓ %s run %d: %s", task, run, s.Done(r))
 	}
-	return fail.OfRun(r)
+	return control.RunError(r)
 }
 
 // follow displays a stream of items as progress and returns the last one. Ctrl-C does not cancel the work; it
@@ -171,7 +172,7 @@ func await[Req any](
 	if err == nil && last.Error != nil {
 		err = last.Error
 	}
-	if lost, ok := errors.AsType[*control.Error](err); ok && lost.Code == control.CodeDaemonUnreachable {
+	if lost, ok := errors.AsType[*problem.Error](err); ok && lost.Code == problem.CodeDaemonUnreachable {
 		return last, lost.Fact("repeat the command when the daemon runs again")
 	}
 	return last, err

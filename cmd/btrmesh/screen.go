@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/term"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
@@ -133,7 +134,7 @@ func timeCell(t time.Time, words string) cell {
 }
 
 // ago returns a cell that shows the age of t on a terminal.
-func (s *session) ago(t time.Time) cell { return timeCell(t, control.Ago(s.now.Sub(t))) }
+func (s *session) ago(t time.Time) cell { return timeCell(t, quantity.Ago(s.now.Sub(t))) }
 
 // asOf returns a cell for the age of cached data about another appliance. The zero time means current.
 func (s *session) asOf(t time.Time) cell {

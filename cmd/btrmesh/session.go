@@ -17,9 +17,11 @@ import (
 	"golang.org/x/term"
 
 	"btrmesh/files/browse"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/say"
 )
@@ -60,7 +62,7 @@ func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 	}
 	// An empty path must not send a command to the default daemon, which may be the wrong one.
 	if flagSocket.value(c) == "" && !l.local {
-		return nil, nil, control.Usage("--socket is empty.")
+		return nil, nil, problem.Usage("--socket is empty.")
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	plain := flagNoColor.value(c)
@@ -131,7 +133,7 @@ func (s *session) note(lines ...string) error {
 func plain(lines ...string) string {
 	var b strings.Builder
 	for _, line := range lines {
-		b.WriteString(control.Plain(line) + "\n")
+		b.WriteString(shell.Plain(line) + "\n")
 	}
 	return container.Hints(b.String())
 }
@@ -157,14 +159,14 @@ func (s *session) typed() (string, error) {
 	}()
 	select {
 	case <-s.ctx.Done():
-		return "", exitError(control.ExitInterrupted)
+		return "", exitError(problem.ExitInterrupted)
 	case <-read:
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return "", control.Errorf(control.CodeUsage, "cannot read stdin: %v.", err)
+		return "", problem.Errorf(problem.CodeUsage, "cannot read stdin: %v.", err)
 	}
 	if err != nil && len(text) == maxInputLine {
-		return "", control.Usage("the line on stdin must be shorter than %d bytes.", maxInputLine)
+		return "", problem.Usage("the line on stdin must be shorter than %d bytes.", maxInputLine)
 	}
 	return strings.TrimRight(text, "\r\n"), nil
 }
@@ -189,7 +191,7 @@ func (s *session) agree(lines []string, names ...string) error {
 		return err
 	}
 	if !slices.Contains(append(names, "y", "yes"), strings.ToLower(strings.TrimSpace(typed))) {
-		return control.Errorf(control.CodeNotConfirmed, "not confirmed. Nothing was changed.")
+		return problem.Errorf(problem.CodeNotConfirmed, "not confirmed. Nothing was changed.")
 	}
 	return nil
 }
@@ -200,7 +202,7 @@ func (s *session) confirm(noun, name string, lines ...string) error {
 	if !s.interactive() {
 		return fail.NeedsYes(s.line.Command.Name)
 	}
-	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name (%s) to confirm: ", s.named(plain(lines...)), noun, control.Plain(name)); err != nil {
+	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name (%s) to confirm: ", s.named(plain(lines...)), noun, shell.Plain(name)); err != nil {
 		return err
 	}
 	typed, err := s.typed()
@@ -222,5 +224,5 @@ func (s *session) pause(d time.Duration) bool {
 
 // interrupted prints a note about the work that continues and returns the exit code for Ctrl-C.
 func (s *session) interrupted(left string) error {
-	return errors.Join(s.note(left), exitError(control.ExitInterrupted))
+	return errors.Join(s.note(left), exitError(problem.ExitInterrupted))
 }

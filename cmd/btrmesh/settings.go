@@ -14,10 +14,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 )
 
@@ -31,11 +31,11 @@ func readSettings(path string, required bool) (conf.Config, error) {
 		return c, nil
 	}
 	if invalid, ok := errors.AsType[*conf.InvalidError](err); ok {
-		e := control.Usage("%s.", invalid.Problems[0])
+		e := problem.Usage("%s.", invalid.Problems[0])
 		e.Facts = invalid.Problems[1:]
 		return c, e
 	}
-	return c, fail.Unreadable(control.Usage("cannot read the configuration: %v.", err), err)
+	return c, fail.Unreadable(problem.Usage("cannot read the configuration: %v.", err), err)
 }
 
 // settings returns the effective configuration. Flags override the environment, which overrides the file.
@@ -78,7 +78,7 @@ func (s *session) applyFlag(flag textFlag, set func(string) error) error {
 	if err == nil {
 		return nil
 	}
-	e := control.Usage("--%s %v.", flag, err)
+	e := problem.Usage("--%s %v.", flag, err)
 	if variable := "BTRMESH_" + strings.ToUpper(flag.name()); os.Getenv(variable) == s.text(flag) {
 		return e.Fact("it is set by %s", variable)
 	}
@@ -108,7 +108,7 @@ func (s *session) overridePools(c *conf.Config) error {
 	for _, pair := range given {
 		name, path, ok := strings.Cut(pair, "=")
 		if !ok || name == "" || path == "" {
-			return control.Usage("cannot read --pool %q.", pair).Fact("give NAME=PATH, such as tank=/mnt2/tank")
+			return problem.Usage("cannot read --pool %q.", pair).Fact("give NAME=PATH, such as tank=/mnt2/tank")
 		}
 		if before, ok := c.Pools[name]; ok && before != path {
 			warnings = append(warnings, fmt.Sprintf("warning: pool %s is both %s and %s; using the latter.", name, before, path))
@@ -143,7 +143,7 @@ func (s *session) warnUnknownEnv(log *slog.Logger) {
 		name, _, _ := strings.Cut(v, "=")
 		if strings.HasPrefix(name, "BTRMESH_") && !slices.Contains(known, name) {
 			why := name + " is not a known setting."
-			if near := control.Nearest(name, known); near != "" {
+			if near := problem.Nearest(name, known); near != "" {
 				why += " Did you mean " + near + "?"
 			}
 			log.Warn("environment variable ignored", "why", why)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // config writes a configuration file.
@@ -50,11 +50,11 @@ func TestSettings_PoolFlagsReplaceFile(t *testing.T) {
 	}
 	t.Setenv("BTRMESH_POOLS", "one=/proc,two=/nonexistent")
 	code, _, errs := check(t, "--config", path)
-	if code != control.ExitConflict || !strings.Contains(errs, "/proc is ") {
+	if code != problem.ExitConflict || !strings.Contains(errs, "/proc is ") {
 		t.Errorf("exit %d, %s", code, errs)
 	}
 	code, _, errs = check(t, "--config", path, "--pool", "tank")
-	if code != control.ExitUsage || !strings.Contains(errs, `cannot read --pool "tank"`) {
+	if code != problem.ExitUsage || !strings.Contains(errs, `cannot read --pool "tank"`) {
 		t.Errorf("exit %d, %s", code, errs)
 	}
 }
@@ -81,7 +81,7 @@ func TestSettings_ReportsUnusableValues(t *testing.T) {
 func TestSettings_Discovery(t *testing.T) {
 	t.Setenv("BTRMESH_DISCOVER", "maybe")
 	code, _, errs := check(t, "--name", "a")
-	if code != control.ExitUsage || !strings.Contains(errs, `--discover must be on or off, not "maybe"`) {
+	if code != problem.ExitUsage || !strings.Contains(errs, `--discover must be on or off, not "maybe"`) {
 		t.Errorf("exit %d, %s", code, errs)
 	}
 	if code, _, errs := check(t, "--name", "a", "--discover", "off"); code != 0 {
@@ -108,12 +108,12 @@ func TestSettings_RejectsInvalidFile(t *testing.T) {
 		"[log]\nformat = \"xml\"":               `config.toml:2:1: log.format must be text or json, not "xml"`,
 	} {
 		code, _, errs := check(t, "--config", config(t, text))
-		if code != control.ExitUsage || !strings.Contains(errs, want) {
+		if code != problem.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%q: exit %d, %s", text, code, errs)
 		}
 	}
 	code, _, errs := check(t, "--config", "/nonexistent/config.toml")
-	if code != control.ExitUsage || !strings.Contains(errs, "cannot read the configuration") {
+	if code != problem.ExitUsage || !strings.Contains(errs, "cannot read the configuration") {
 		t.Errorf("a file that was asked for: exit %d, %s", code, errs)
 	}
 }
@@ -129,12 +129,12 @@ func TestInit_IsIdempotent(t *testing.T) {
 	wantPart(t, "second init", again, `"name":"nas-a"`)
 	wantPart(t, "second init", again, `"created":false`)
 	code, _, errs := runArgs(t, append(args, "--name", "nas-b")...)
-	if code != control.ExitConflict || !strings.Contains(errs, "already names this appliance nas-a") {
+	if code != problem.ExitConflict || !strings.Contains(errs, "already names this appliance nas-a") {
 		t.Errorf("another name: exit %d, %s", code, errs)
 	}
 	code, _, errs = runArgs(t, "init", "--state", filepath.Join(dir, "s2"), "--config", filepath.Join(dir, "c2"),
 		"--name", "not/a name")
-	if code != control.ExitUsage || !strings.Contains(errs, `"not/a name" cannot be the name of an appliance`) {
+	if code != problem.ExitUsage || !strings.Contains(errs, `"not/a name" cannot be the name of an appliance`) {
 		t.Errorf("a bad name: exit %d, %s", code, errs)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "s2")); err == nil {
@@ -159,7 +159,7 @@ func TestInit_NamesPackagedInstallation(t *testing.T) {
 func TestTimeout_FromEnvironment(t *testing.T) {
 	t.Setenv("BTRMESH_TIMEOUT", "soon")
 	code, _, errs := runArgs(t, "task", "list", "--socket", "/nonexistent")
-	if code != control.ExitUsage || !strings.Contains(errs, `cannot read --timeout "soon"`) {
+	if code != problem.ExitUsage || !strings.Contains(errs, `cannot read --timeout "soon"`) {
 		t.Errorf("exit %d, %s", code, errs)
 	}
 	if slowTimeout < defaultTimeout || defaultTimeout != 10*time.Second {
@@ -184,7 +184,7 @@ func TestSettings_ReportsInvalidAlerts(t *testing.T) {
 		"quiet = \"at night\"":                      `config.toml:2:1: alerts.quiet must be a time range such as 22:00-07:00, not "at night"`,
 	} {
 		code, _, errs := check(t, "--config", config(t, "[alerts]\n"+text))
-		if code != control.ExitUsage || !strings.Contains(errs, want) {
+		if code != problem.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit %d, %s", text, code, errs)
 		}
 	}
@@ -232,7 +232,7 @@ func TestDaemonCheck_ValidatesAlerts(t *testing.T) {
 func TestInit_KeepsEmptyNameKey(t *testing.T) {
 	path := config(t, "name = ''\n")
 	code, _, stderr := runArgs(t, "init", "--state", t.TempDir()+"/state", "--config", path, "--name", "nas-a")
-	if code != control.ExitUsage || !strings.Contains(stderr, "empty name") {
+	if code != problem.ExitUsage || !strings.Contains(stderr, "empty name") {
 		t.Errorf("init: exit %d, %s", code, stderr)
 	}
 	if code, _, stderr := check(t, "--config", path); code != 0 {

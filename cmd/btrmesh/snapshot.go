@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -124,7 +125,7 @@ func runSnapshotDelete(s *session) error {
 		return control.DeleteSnapshots{Share: s.arg(0), Snapshot: snapshot, Before: s.text(flagBefore), Dry: dry}
 	}
 	lines := func(format string, c control.SnapshotChange) []string {
-		first := fmt.Sprintf(format, control.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)
+		first := fmt.Sprintf(format, quantity.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)
 		return s.withLosses(c.History, withDetailLines(first, c.Snapshots, c.Warnings)...)
 	}
 	return askConfirmed(s, control.RouteSnapshotDelete, req, func(c control.SnapshotChange) error {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/files/browse"
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -14,10 +15,10 @@ func snapshotDiffLeaf() leaf {
 }
 
 func runSnapshotDiff(s *session) error {
-	req := control.DiffSnapshots{
-		Path: apiPath(s.arg(0)), Cwd: workingDir(), From: s.arg(1), To: s.arg(2), Limit: control.MaxFilePage,
+	req := fileapi.DiffSnapshots{
+		Path: apiPath(s.arg(0)), Cwd: workingDir(), From: s.arg(1), To: s.arg(2), Limit: fileapi.MaxFilePage,
 	}
-	a, err := allPages(func(previous control.SnapshotDiff) (control.Answer[control.SnapshotDiff], error) {
+	a, err := allPages(func(previous fileapi.SnapshotDiff) (control.Answer[fileapi.SnapshotDiff], error) {
 		if previous.Next != "" { // keep to the same snapshots, even if newer ones have appeared
 			req.After, req.From = previous.Next, previous.From.Snapshot
 		}
@@ -36,13 +37,13 @@ func runSnapshotDiff(s *session) error {
 	if a.Value.To != nil && s.arg(2) == "" {
 		to += ", because the live share is not here"
 	}
-	t := newTable([]string{"=CHANGE", "=PATH", ">SIZE"}, a.Value.Changes, func(c control.FileChange) row {
+	t := newTable([]string{"=CHANGE", "=PATH", ">SIZE"}, a.Value.Changes, func(c fileapi.FileChange) row {
 		return row{cells: []cell{textCell(c.Change), fileCell(c.Path, c.File), s.fileSize(c.File)}}
 	})
 	return s.listFiles(a.Head, a.Raw, t, "No differences.", "Comparing "+s.snapshotLabel(a.Value.From)+" with "+to+".")
 }
 
-func appendChanges(previous, next control.SnapshotDiff) (control.SnapshotDiff, bool) {
+func appendChanges(previous, next fileapi.SnapshotDiff) (fileapi.SnapshotDiff, bool) {
 	next.Changes = slices.Insert(next.Changes, 0, previous.Changes...)
 	return next, next.Next != ""
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -17,7 +18,7 @@ func TestSocket_DeniedUserGetsHint(t *testing.T) {
 	want := "btrmesh: error: permission denied on " + socket + " (group btrmesh).\n" +
 		"btrmesh: hint: sudo btrmesh task list --socket " + socket + "\n" +
 		"btrmesh: hint: sudo usermod -aG btrmesh $USER\n"
-	if code != control.ExitNotAllowed || stderr != want {
+	if code != problem.ExitNotAllowed || stderr != want {
 		t.Errorf("exit is %d, stderr is\n%swant\n%s", code, stderr, want)
 	}
 	cancel()
@@ -38,7 +39,7 @@ func TestSocket_TimesOut(t *testing.T) {
 		}
 	}()
 	code, _, stderr := runArgs(t, "status", "--socket", socket, "--timeout", "50ms")
-	if code != control.ExitTimeout || stderr != "btrmesh: error: the daemon did not answer within 50ms.\n" {
+	if code != problem.ExitTimeout || stderr != "btrmesh: error: the daemon did not answer within 50ms.\n" {
 		t.Errorf("exit is %d, stderr is %q", code, stderr)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -38,9 +39,9 @@ func runSpace(s *session) error {
 	}
 	switch {
 	case s.given(flagSpaceFolder) && s.given(flagSpaceVault):
-		return control.Usage("--folder cannot be used with --vault.")
+		return problem.Usage("--folder cannot be used with --vault.")
 	case s.given(flagSpaceFolder) && s.arg(0) == "":
-		return control.Usage("--folder needs the name of a share.")
+		return problem.Usage("--folder needs the name of a share.")
 	case s.given(flagSpaceFolder):
 		return s.showFolders(s.arg(0), s.text(flagSpaceFolder))
 	case s.given(flagSpaceVault):
@@ -56,7 +57,7 @@ func runSpace(s *session) error {
 	if err := s.showPlaces(a.Value); err != nil {
 		return err
 	}
-	if err := s.note(each(a.Silent, func(one control.Silence) string { return say.Silence(one, a.Time) })...); err != nil {
+	if err := s.note(each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time) })...); err != nil {
 		return err
 	}
 	if s.arg(0) == "" || !slices.ContainsFunc(a.Value, hasLiveShare) {
@@ -140,10 +141,10 @@ func (s *session) noteUnmeasured(subject string, err error) error {
 	switch {
 	case err == nil || s.ctx.Err() != nil:
 		return err
-	case control.AsError(err).Code == control.CodeReadOnlyUser:
+	case problem.AsError(err).Code == problem.CodeReadOnlyUser:
 		return s.note(subject + " are shown only to root and group btrmesh-admin.")
 	}
-	return s.note(subject + " were not measured: " + control.AsError(err).Msg)
+	return s.note(subject + " were not measured: " + problem.AsError(err).Msg)
 }
 
 // measure follows a measurement and returns its result. describe returns the progress of an item, and whether it is the result.

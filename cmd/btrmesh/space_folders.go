@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -41,7 +42,7 @@ func (s *session) showFolders(share, folder string) error {
 }
 
 func (s *session) fileSum(sum control.FileSum) string {
-	return s.Units.Size(sum.Bytes) + " in " + control.Count(sum.Files, "file")
+	return s.Units.Size(sum.Bytes) + " in " + quantity.Count(sum.Files, "file")
 }
 
 func sizeBar(percent float64) string {

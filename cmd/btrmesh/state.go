@@ -12,10 +12,12 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 func initCommand() *cli.Command {
@@ -83,7 +85,7 @@ func writeConfigName(path, name string) error {
 	}
 	content = fmt.Appendf(nil, "name = %q\n\n%s", name, content)
 	if c, err := conf.Parse(path, content); err != nil || c.Name != name {
-		return control.Usage("%s sets an empty name. Fill it in or remove that line.", path)
+		return problem.Usage("%s sets an empty name. Fill it in or remove that line.", path)
 	}
 	return writeAtomic(path, content, 0o600)
 }
@@ -104,7 +106,7 @@ func stateCommand() *cli.Command {
 
 func runStateCheck(s *session) error {
 	return ask(s, control.RouteStateCheck, control.None{}, func(c control.StateCheck) []string {
-		return []string{fmt.Sprintf("✓ the state is intact: checked %s (%s).", control.Count(c.Entries, "value"),
+		return []string{fmt.Sprintf("✓ the state is intact: checked %s (%s).", quantity.Count(c.Entries, "value"),
 			s.Units.Size(c.Bytes))}
 	})
 }
@@ -184,6 +186,6 @@ func runStateRestore(s *session) error {
 	name, id, tasks, grants := b.Appliance.Name, b.Appliance.ID.String(), int64(b.Holds.Tasks), int64(b.Holds.Grants)
 	return s.printResult("state.restore", restoreResult{Name: name, ID: id, State: c.State, Tasks: tasks, Grants: grants},
 		fmt.Sprintf("✓ the state of %s (%s) is in %s: %s, %s.", name, shortID(id).text, c.State,
-			control.Count(tasks, "task"), control.Count(grants, "grant")),
+			quantity.Count(tasks, "task"), quantity.Count(grants, "grant")),
 		"  next: sudo systemctl start btrmesh")
 }

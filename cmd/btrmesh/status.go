@@ -9,6 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
@@ -47,7 +49,7 @@ func runStatus(s *session) error {
 			return err
 		}
 		if !s.pause(watchInterval) {
-			return exitError(control.ExitInterrupted)
+			return exitError(problem.ExitInterrupted)
 		}
 	}
 	return s.status()
@@ -65,23 +67,23 @@ func (s *session) status() error {
 	case s.has(flagCheck):
 		err = s.block(warningLines(a.Value.Warnings, "")...)
 	case len(a.Value.Shares) > 0 && !s.has(flagVerbose):
-		gaps := each(a.Silent, func(one control.Silence) string { return say.Silence(one, a.Time) })
+		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time) })
 		err = cmp.Or(s.print(s.named(s.shareSummary(a.Value))), s.note(gaps...))
 	case s.out.terminal && !s.has(flagVerbose):
 		err = s.print(s.named(s.summary(a.Value)))
 	default:
 		err = s.print(s.named(s.overview(a.Value, a.Silent)))
 	}
-	if code := a.Value.Exit(); err == nil && s.has(flagCheck) && code != control.ExitOK {
+	if code := a.Value.Exit(); err == nil && s.has(flagCheck) && code != problem.ExitOK {
 		return exitError(code)
 	}
 	return err
 }
 
-func (s *session) overview(st control.Status, silent []control.Silence) string {
+func (s *session) overview(st control.Status, silent []problem.Silence) string {
 	warnings := "no warnings"
 	if n := len(st.Warnings); n > 0 {
-		warnings = control.Count(int64(n), "warning")
+		warnings = quantity.Count(int64(n), "warning")
 	}
 	text := plain(fmt.Sprintf("%s   btrmesh %s   up %s   udp %d   %s   %s", st.Node.Appliance, st.Node.Version,
 		say.Lasting(&st.Node.UptimeSeconds), st.Node.Port, serviceWord(st.Node.ServiceOn), warnings)) +
@@ -173,7 +175,7 @@ func alertNotes(causes []control.Cause) (notes []control.Condition) {
 
 // remoteProblems lists unreachable appliances without cached data, and problems with remote pools. Problems with
 // local pools appear among the warnings.
-func (s *session) remoteProblems(st control.Status, silent []control.Silence) (lines []string) {
+func (s *session) remoteProblems(st control.Status, silent []problem.Silence) (lines []string) {
 	for _, one := range silent {
 		if one.AsOf.IsZero() && one.Pool == "" {
 			lines = append(lines, "    "+say.Silence(one, s.now))
@@ -217,7 +219,7 @@ func (s *session) protectionTable(st control.Status) *table {
 // countShares formats the number of shares for an owner, and that of their subvolumes for a script.
 func (s *session) countShares(shares, subvolumes int) string {
 	if s.Owner == "" {
-		return control.Count(int64(subvolumes), "share")
+		return quantity.Count(int64(subvolumes), "share")
 	}
-	return control.Count(int64(shares), "share")
+	return quantity.Count(int64(shares), "share")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -99,7 +100,7 @@ func (s *session) vaultLines(st control.Status) (lines []string) {
 	for _, v := range st.Vaults {
 		rotates := slices.ContainsFunc(st.Disks, func(d control.Disk) bool { return d.Appliance == st.Node.Appliance && d.Pool == v.Pool })
 		if !rotates && !v.AnsweredAt.IsZero() {
-			lines = append(lines, "Last answer from vault "+v.Name+": "+control.Ago(s.now.Sub(v.AnsweredAt).Round(time.Second))+".")
+			lines = append(lines, "Last answer from vault "+v.Name+": "+quantity.Ago(s.now.Sub(v.AnsweredAt).Round(time.Second))+".")
 		}
 	}
 	if len(lines) == 0 {
@@ -123,7 +124,7 @@ func (s *session) verdictLines(st control.Status) []string {
 	if lines := s.Verdict(st.Verdict, s.now); len(lines) > 0 {
 		return lines
 	}
-	return []string{control.Count(int64(len(st.Warnings)), "warning")}
+	return []string{quantity.Count(int64(len(st.Warnings)), "warning")}
 }
 
 // headline colours the first line of the verdict. On a terminal, it adds the caveat.
@@ -133,7 +134,7 @@ func (s *session) headline(st control.Status, lines []string) string {
 		first += caveat
 		level = control.Degraded
 	}
-	return s.out.paint(tones[string(levelStates[level])], control.Plain(first)) + "\n" + plain(lines[1:]...)
+	return s.out.paint(tones[string(levelStates[level])], shell.Plain(first)) + "\n" + plain(lines[1:]...)
 }
 
 func firstStep(st control.Status) []string {

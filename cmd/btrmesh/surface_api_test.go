@@ -18,7 +18,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // surface is a set of lines, each describing one thing that a script can depend on.
@@ -112,7 +112,7 @@ func (s surface) addConstant(c *types.Const) {
 		s.add("exit", c.Val().String(), strings.TrimPrefix(c.Name(), "Exit"))
 	case strings.HasPrefix(c.Name(), "Code"):
 		code := constant.StringVal(c.Val())
-		s.add("error", code, "exit", strconv.Itoa(control.Errorf(code, "text").Exit))
+		s.add("error", code, "exit", strconv.Itoa(problem.Errorf(code, "text").Exit))
 	}
 }
 

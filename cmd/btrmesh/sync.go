@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -32,7 +33,7 @@ func runSync(s *session) error {
 	case err != nil:
 		return err
 	case !last.Done && !s.dry.DryRun:
-		return control.Errorf(control.CodeDaemonUnreachable, "the daemon stopped before everything was copied.")
+		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon stopped before everything was copied.")
 	case !s.json:
 		lines := append(s.Synced(last), restoreWarningLines(last.Warnings)...)
 		if err := s.block(withNext(lines, last.Next)...); err != nil {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 )
 
 // cell is one value of a table.
@@ -141,7 +141,7 @@ func (t *table) line(s screen, r row, widths []int) string {
 		if widths[i] == 0 {
 			continue
 		}
-		text := shorten(control.Plain(c.text), widths[i])
+		text := shorten(shell.Plain(c.text), widths[i])
 		pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text))
 		if t.titles[i][0] == '>' {
 			line += pad + s.paint(c.tone, text) + "  "
@@ -172,7 +172,7 @@ func (t *table) tsv(header bool) string {
 			if i > 0 {
 				b.WriteString("\t")
 			}
-			b.WriteString(control.Plain(c.raw))
+			b.WriteString(shell.Plain(c.raw))
 		}
 		b.WriteString("\n")
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -79,7 +81,7 @@ func runTaskList(s *session) error {
 		Enabled: s.has(flagEnabled), Disabled: s.has(flagDisabled), Late: s.has(flagLate), Archived: s.has(flagArchived),
 	}
 	if req.Enabled && req.Disabled {
-		return control.Usage("--enabled and --disabled cannot be used together.")
+		return problem.Usage("--enabled and --disabled cannot be used together.")
 	}
 	a, err := call(s, control.RouteTasks, req)
 	if err != nil {
@@ -174,7 +176,7 @@ func runTaskEnable(s *session) error {
 			return []string{c.Task.Name + " is already enabled."}
 		case c.Task.NextAt.After(s.now):
 			return []string{"✓ " + c.Task.Name + " enabled. It runs in " +
-				control.Duration(c.Task.NextAt.Sub(s.now).Truncate(time.Second)) + "."}
+				quantity.Duration(c.Task.NextAt.Sub(s.now).Truncate(time.Second)) + "."}
 		}
 		return []string{"✓ " + c.Task.Name + " enabled. It runs as soon as it is due."}
 	})
@@ -196,7 +198,7 @@ func runTaskDisable(s *session) error {
 				c.Run, shell.Command("sudo btrmesh task cancel %s", name))
 		}
 		if c.Released != nil {
-			return []string{text, "  Released " + control.Count(*c.Released, "local snapshot") +
+			return []string{text, "  Released " + quantity.Count(*c.Released, "local snapshot") +
 				". The target was not changed. Enabling the task again requires a full run."}
 		}
 		return []string{text, shell.Command(
@@ -262,10 +264,10 @@ func runTaskConflicts(s *session) error {
 	var notes []string
 	since := " changed since " + c.Base + ", which both sides have."
 	if c.Count > 0 {
-		notes = append(notes, control.Count(c.Count, "file")+" of "+c.Share+since+" The changes remain in "+c.Path+".")
+		notes = append(notes, quantity.Count(c.Count, "file")+" of "+c.Share+since+" The changes remain in "+c.Path+".")
 	}
 	if more := c.Count - int64(len(c.Files)); more > 0 {
-		notes = append(notes, control.Count(more, "file")+" not shown.")
+		notes = append(notes, quantity.Count(more, "file")+" not shown.")
 	}
 	return s.list(a.Head, a.Raw, t, "No file of "+c.Share+since, notes...)
 }

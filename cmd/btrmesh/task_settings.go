@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -122,7 +123,7 @@ func runTaskEdit(s *session) error {
 	patch := s.settingsPatch()
 	if patch == (task.Patch{}) {
 		flags := each(setting.Inputs(), func(f setting.Input) string { return "--" + f.Name })
-		return withUsage(s.line, control.Usage("nothing to change: give %s.", enumerate(flags, "or")))
+		return withUsage(s.line, problem.Usage("nothing to change: give %s.", enumerate(flags, "or")))
 	}
 	set, err := json.Marshal(patch)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -30,7 +31,7 @@ func runShareForget(s *session) error {
 		return s.tidyingLines(t, "✓ Forgot "+s.arg(0)+" on "+t.Appliance+".")
 	})
 	if err == nil && isRefused {
-		return control.Errorf(control.CodeSnapshotProtected, "the rest of %s cannot be deleted now.", s.arg(0))
+		return problem.Errorf(problem.CodeSnapshotProtected, "the rest of %s cannot be deleted now.", s.arg(0))
 	}
 	return err
 }

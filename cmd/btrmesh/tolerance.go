@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -15,8 +16,8 @@ func skipDamagedFlag() cli.Flag {
 }
 
 // tolerance returns the shortfalls that the flags of a restore accept.
-func (s *session) tolerance() control.Tolerance {
-	return control.Tolerance{AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged)}
+func (s *session) tolerance() fileapi.Tolerance {
+	return fileapi.Tolerance{AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged)}
 }
 
 // verifyScopeFlags returns the flags that limit a verification or repair.
@@ -32,6 +33,6 @@ func noLimitFlag() cli.Flag {
 	return flagNoLimit.define("fetch data without the bandwidth limits of this appliance and its tasks")
 }
 
-func (s *session) bandwidth() control.Bandwidth {
-	return control.Bandwidth{NoLimit: s.has(flagNoLimit)}
+func (s *session) bandwidth() fileapi.Bandwidth {
+	return fileapi.Bandwidth{NoLimit: s.has(flagNoLimit)}
 }

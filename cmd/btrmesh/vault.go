@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -149,8 +150,8 @@ func (s *session) offerConfirmation(vault, next string) error {
 		switch err := s.confirmVault(vault, key); {
 		case err == nil:
 			return s.block(next)
-		case control.AsError(err).Code != control.CodeWrongKey:
-			return control.AsError(err).Hint(shell.Command("sudo btrmesh vault confirm %s", vault))
+		case problem.AsError(err).Code != problem.CodeWrongKey:
+			return problem.AsError(err).Hint(shell.Command("sudo btrmesh vault confirm %s", vault))
 		}
 		prompt = "That is not the key. Compare your sheet with the one above, and type it again (Enter: later)"
 	}
@@ -219,7 +220,7 @@ func runVaultCheck(s *session) error {
 func runVaultPrune(s *session) error {
 	req := control.PruneVault{Vault: s.arg(0), Cancel: s.has(flagCancel), Dry: s.dry}
 	if req.Cancel && req.DryRun {
-		return control.Usage("--cancel and --dry-run cannot be used together.")
+		return problem.Usage("--cancel and --dry-run cannot be used together.")
 	}
 	done, err := await(s, control.RouteVaultPrune, req, continuesInBackground)
 	switch {

@@ -10,9 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/vault/recoverykey"
 	"btrmesh/vault/sftp"
 )
@@ -56,11 +57,11 @@ func (s *session) fileOf(flag textFlag) (string, error) {
 	}
 	switch {
 	case err != nil:
-		return "", errors.Join(fail.Unreadable(control.Usage("cannot read --%s: %v.", flag, err), err), err)
+		return "", errors.Join(fail.Unreadable(problem.Usage("cannot read --%s: %v.", flag, err), err), err)
 	case len(content) == 0:
-		return "", control.Usage("the file of --%s is empty.", flag)
+		return "", problem.Usage("the file of --%s is empty.", flag)
 	case len(content) > maxCredentialsBytes:
-		return "", control.Usage("the file of --%s is larger than %d bytes.", flag, maxCredentialsBytes)
+		return "", problem.Usage("the file of --%s is larger than %d bytes.", flag, maxCredentialsBytes)
 	}
 	return strings.TrimPrefix(string(content), "\ufeff"), nil
 }
@@ -82,9 +83,9 @@ func (s *session) readServerFiles(req *control.AddVault) (err error) {
 	req.HostKey = s.text(flagHostKey)
 	switch {
 	case s.given(flagSSHKey) && s.given(flagCredentials):
-		return control.Usage("give either --ssh-key or --credentials.")
+		return problem.Usage("give either --ssh-key or --credentials.")
 	case s.given(flagSSHKey) && !strings.HasPrefix(req.Location, sftp.Scheme):
-		return control.Usage("--ssh-key needs a location of the form sftp:USER@HOST:PATH.")
+		return problem.Usage("--ssh-key needs a location of the form sftp:USER@HOST:PATH.")
 	case s.given(flagSSHKey):
 		if req.Credentials, err = s.fileOf(flagSSHKey); err != nil {
 			return err
@@ -112,7 +113,7 @@ func (s *session) recoveryKey() (string, error) {
 func (s *session) typedKey() (string, error) {
 	key, err := s.typed()
 	if err == nil && strings.TrimSpace(key) == "" {
-		return "", control.Errorf(control.CodeKeyNeeded, "no recovery key was given. Type it, or use --key-file.")
+		return "", problem.Errorf(problem.CodeKeyNeeded, "no recovery key was given. Type it, or use --key-file.")
 	}
 	if startsSheet := strings.Contains(key, "RECOVERY SHEET") || strings.HasPrefix(key, "✓ "); err == nil && startsSheet {
 		return s.restOfSheet(key)
@@ -146,7 +147,7 @@ func (s *session) keyForAdding(dry control.AddVault) (string, error) {
 	if !s.interactive() {
 		return "", nil
 	}
-	if _, err := call(s, control.RouteVaultAdd, dry); err == nil || control.AsError(err).Code != control.CodeKeyNeeded {
+	if _, err := call(s, control.RouteVaultAdd, dry); err == nil || problem.AsError(err).Code != problem.CodeKeyNeeded {
 		return "", err
 	}
 	return s.recoveryKey()
@@ -156,7 +157,7 @@ func (s *session) keyForAdding(dry control.AddVault) (string, error) {
 func (s *session) createKeyFile(dry control.AddVault, missing error) (string, error) {
 	a, err := call(s, control.RouteVaultAdd, dry)
 	switch {
-	case err != nil && control.AsError(err).Code != control.CodeKeyNeeded:
+	case err != nil && problem.AsError(err).Code != problem.CodeKeyNeeded:
 		return "", err
 	case !a.Value.Created:
 		return "", missing
@@ -174,7 +175,7 @@ func (s *session) newKeyInFile() (string, error) {
 		return key, nil
 	}
 	if err := writeNewFile(s.text(flagKeyFile), key+"\n"); err != nil {
-		return "", control.Usage("cannot create --key-file: %v.", err)
+		return "", problem.Usage("cannot create --key-file: %v.", err)
 	}
 	return key, nil
 }

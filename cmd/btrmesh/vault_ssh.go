@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/vault/sftp"
 )
@@ -16,7 +17,7 @@ func (s *session) askForSSHAccess(dry *control.AddVault) error {
 	}
 	return s.withSSHPrompts(dry, func() error {
 		_, err := call(s, control.RouteVaultAdd, *dry)
-		if err != nil && slices.Contains([]string{control.CodeKeyNeeded, control.CodeWrongKey}, control.AsError(err).Code) {
+		if err != nil && slices.Contains([]string{problem.CodeKeyNeeded, problem.CodeWrongKey}, problem.AsError(err).Code) {
 			return nil // the login works, and the recovery key follows
 		}
 		return err
@@ -33,11 +34,11 @@ func (s *session) withSSHPrompts(req *control.AddVault, try func() error) error 
 		if err == nil || !s.interactive() {
 			return err
 		}
-		switch refusal := control.AsError(err); {
-		case refusal.Code == control.CodeHostKeyNeeded && req.HostKey == "":
-			req.HostKey = refusal.Args[control.ArgHostKey]
+		switch refusal := problem.AsError(err); {
+		case refusal.Code == problem.CodeHostKeyNeeded && req.HostKey == "":
+			req.HostKey = refusal.Args[problem.ArgHostKey]
 			err = s.agree(promptLines(refusal))
-		case refusal.Code == control.CodeLoginNeeded && !hasLogin && logins < maxLogins:
+		case refusal.Code == problem.CodeLoginNeeded && !hasLogin && logins < maxLogins:
 			logins++
 			req.Credentials, err = s.askForLogin(refusal)
 		}
@@ -48,9 +49,9 @@ func (s *session) withSSHPrompts(req *control.AddVault, try func() error) error 
 }
 
 // askForLogin returns the credentials for a password, or "" to try the daemon's key again.
-func (s *session) askForLogin(refusal *control.Error) (string, error) {
+func (s *session) askForLogin(refusal *problem.Error) (string, error) {
 	prompt := "Password"
-	if refusal.Args[control.ArgPublicKey] != "" {
+	if refusal.Args[problem.ArgPublicKey] != "" {
 		prompt = "Press Enter when that is done, or type the account's password instead"
 	}
 	password, err := s.hiddenInput(plain(promptLines(refusal)...) + prompt)
@@ -63,7 +64,7 @@ func (s *session) askForLogin(refusal *control.Error) (string, error) {
 var mentionOfFlag = regexp.MustCompile(` --[a-z]`)
 
 // promptLines returns an error without its advice about flags, which the prompt replaces.
-func promptLines(e *control.Error) []string {
+func promptLines(e *problem.Error) []string {
 	lines := []string{e.Msg}
 	for _, fact := range e.Facts {
 		if !mentionOfFlag.MatchString(fact) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
 )
@@ -50,7 +51,7 @@ func (s *session) namedCell(text string) cell {
 
 // namedError applies named to the sentences of an error.
 func (s *session) namedError(err error) error {
-	if e, isExplained := errors.AsType[*control.Error](err); isExplained && s.Owner != "" && s.err.terminal {
+	if e, isExplained := errors.AsType[*problem.Error](err); isExplained && s.Owner != "" && s.err.terminal {
 		e.Msg = s.named(e.Msg)
 		e.Facts = each(e.Facts, s.named)
 	}

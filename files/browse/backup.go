@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // BackupKind takes the place of the appliance's name in the locations of a Backup.
@@ -26,7 +26,7 @@ type Backup struct {
 	Location string
 	Replicas []receive.Replica // those in a vault have no Path
 	Claims   []NameClaim       // corresponds to Replicas
-	Gaps     []control.Silence // the parts that could not be listed
+	Gaps     []problem.Silence // the parts that could not be listed
 
 	Store func(receive.Replica) Store
 	// BeforeMassChange returns the value for the field of Share.

@@ -14,6 +14,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -75,8 +77,8 @@ func (f *fixture) state() string {
 	return f.shell(f.dir, "find . | sort; find . -type f | sort | xargs cat")
 }
 
-func (f *fixture) restore(ctx context.Context, req control.RestoreFile) error {
-	return f.Restore(ctx, req, func(control.FileRestore) error { return nil })
+func (f *fixture) restore(ctx context.Context, req fileapi.RestoreFile) error {
+	return f.Restore(ctx, req, func(fileapi.FileRestore) error { return nil })
 }
 
 // faulty counts Stat queries, fails searches, and calls midway after each chunk of a read.
@@ -111,22 +113,22 @@ func TestRestore_RefusalsChangeNothing(t *testing.T) {
 		ln -s "$OUTSIDE" dir; ln -s "$OUTSIDE" tree/sub; ln -s tank/photos ../../alias`)
 	before := f.state()
 	for name, c := range map[string]struct{ path, at, to, code string }{
-		"link in the snapshot":    {path: "photos/exit/file", code: control.CodeFileNotFound},
-		"path leaves the share":   {path: "photos/../../outside/file", code: control.CodeShareNotFound},
-		"NUL":                     {path: `photos/a\x00`, code: control.CodeUsage},
-		"link in the share":       {path: "photos/dir/file", code: control.CodeBadDestination},
-		"link replaced directory": {path: "photos/dir", code: control.CodeBadDestination},
-		"link in a merged tree":   {path: "photos/tree", code: control.CodeBadDestination},
-		"link behind an alias":    {path: "photos/file", to: f.dir + "/alias/dir/", code: control.CodeBadDestination},
-		"outside the pool":        {path: "photos/file", to: f.share + "/../../outside/", code: control.CodeNeedsRoot},
-		"private directory":       {path: "photos/file", to: f.dir + "/tank/.btrmesh/", code: control.CodeBadDestination},
-		"missing parent":          {path: "photos/file", to: f.share + "/no/file", code: control.CodeBadDestination},
-		"unknown snapshot":        {path: "photos/file", at: "20261202T120000Z", code: control.CodeSnapshotNotFound},
-		"too early":               {path: "photos/file", at: "2026-11-30", code: control.CodeSnapshotNotFound},
-		"bad time":                {path: "photos/file", at: "soon", code: control.CodeUsage},
+		"link in the snapshot":    {path: "photos/exit/file", code: problem.CodeFileNotFound},
+		"path leaves the share":   {path: "photos/../../outside/file", code: problem.CodeShareNotFound},
+		"NUL":                     {path: `photos/a\x00`, code: problem.CodeUsage},
+		"link in the share":       {path: "photos/dir/file", code: problem.CodeBadDestination},
+		"link replaced directory": {path: "photos/dir", code: problem.CodeBadDestination},
+		"link in a merged tree":   {path: "photos/tree", code: problem.CodeBadDestination},
+		"link behind an alias":    {path: "photos/file", to: f.dir + "/alias/dir/", code: problem.CodeBadDestination},
+		"outside the pool":        {path: "photos/file", to: f.share + "/../../outside/", code: problem.CodeNeedsRoot},
+		"private directory":       {path: "photos/file", to: f.dir + "/tank/.btrmesh/", code: problem.CodeBadDestination},
+		"missing parent":          {path: "photos/file", to: f.share + "/no/file", code: problem.CodeBadDestination},
+		"unknown snapshot":        {path: "photos/file", at: "20261202T120000Z", code: problem.CodeSnapshotNotFound},
+		"too early":               {path: "photos/file", at: "2026-11-30", code: problem.CodeSnapshotNotFound},
+		"bad time":                {path: "photos/file", at: "soon", code: problem.CodeUsage},
 	} {
-		err := f.restore(t.Context(), control.RestoreFile{Path: c.path, At: c.at, To: c.to, Overwrite: true})
-		if err == nil || control.AsError(err).Code != c.code {
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: c.path, At: c.at, To: c.to, Overwrite: true})
+		if err == nil || problem.AsError(err).Code != c.code {
 			t.Errorf("%s: error is %v, want %s", name, err, c.code)
 		}
 	}
@@ -139,7 +141,7 @@ func TestRestore_ChoosesSnapshotAndReplacesLink(t *testing.T) {
 	f := newFixture(t, "echo 1 >file", "echo 2 >file", "echo 3 >file", "true")
 	f.shell(f.share, `ln -s "$OUTSIDE/file" file`)
 	for at, want := range map[string]string{"": "3", "yesterday": "2", "2026-12-02 11:00": "1", "20261202T120000Z": "2"} {
-		err := f.restore(t.Context(), control.RestoreFile{Path: "file", Cwd: f.share, At: at, Overwrite: true})
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: "file", Cwd: f.share, At: at, Overwrite: true})
 		if got := f.shell(f.share, `cat file "$OUTSIDE/file"`); err != nil || got != want+" private" {
 			t.Errorf("at %q: read %q, %v; want version %s", at, got, err, want)
 		}
@@ -153,7 +155,7 @@ func TestRestore_InterruptionLeavesNothing(t *testing.T) {
 	for _, path := range []string{"photos/dir", "photos/dir/file"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		f.stores = []Store{&faulty{Store: f.local, midway: func() error { cancel(); return nil }}}
-		err := f.restore(ctx, control.RestoreFile{Path: path, Overwrite: true})
+		err := f.restore(ctx, fileapi.RestoreFile{Path: path, Overwrite: true})
 		if after := f.state(); !errors.Is(err, context.Canceled) || after != before {
 			t.Errorf("%s: %v, with the files %s", path, err, after)
 		}
@@ -164,7 +166,7 @@ func TestRestore_KeepsFileCreatedMeanwhile(t *testing.T) {
 	f := newFixture(t, "echo old >file")
 	create := func() error { return os.WriteFile(f.share+"/file", []byte("new"), 0o600) }
 	f.stores = []Store{&faulty{Store: f.local, midway: create}}
-	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file"})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/file"})
 	if got := f.shell(f.share, "ls -A; cat file"); err == nil || got != "file new" {
 		t.Errorf("the share has %q, error %v", got, err)
 	}
@@ -175,12 +177,12 @@ func TestBrowser_ContinuesWithNextCopy(t *testing.T) {
 	f.stores = []Store{&faulty{Store: f.local, midway: func() error { return io.ErrClosedPipe }}, f.local}
 	want, err := os.ReadFile(f.dirs[btrfs.UUID{1}] + "/file")
 	got := httptest.NewRecorder()
-	err = errors.Join(err, control.ServeDownload(t.Context(), got, control.DownloadFile{Path: "photos/file"}, f.Download))
+	err = errors.Join(err, control.ServeDownload(t.Context(), got, fileapi.DownloadFile{Path: "photos/file"}, f.Download))
 	if err != nil || got.Body.String() != string(want) {
 		t.Errorf("the download has %d bytes and differs, %v", got.Body.Len(), err)
 	}
-	ctx, silent := control.WithSilences(t.Context())
-	if list, err := f.List(ctx, control.ListFiles{Path: "photos"}); err != nil || len(list.Entries) != 1 || len(silent()) != 1 {
+	ctx, silent := problem.WithSilences(t.Context())
+	if list, err := f.List(ctx, fileapi.ListFiles{Path: "photos"}); err != nil || len(list.Entries) != 1 || len(silent()) != 1 {
 		t.Errorf("listed %+v with gaps %v, %v", list, silent(), err)
 	}
 }
@@ -192,7 +194,7 @@ func TestVersions_NeedsOneQueryForManySnapshots(t *testing.T) {
 	}
 	store := &faulty{Store: f.local}
 	f.stores = []Store{store}
-	list, err := f.Versions(t.Context(), control.FileRequest{Path: "photos/file"})
+	list, err := f.Versions(t.Context(), fileapi.FileRequest{Path: "photos/file"})
 	if err != nil || len(list) != 1 || list[0].Snapshots != 500 || store.stats != 1 {
 		t.Errorf("%d queries returned %+v, %v", store.stats, list, err)
 	}
@@ -201,7 +203,7 @@ func TestVersions_NeedsOneQueryForManySnapshots(t *testing.T) {
 func TestBrowser_PagesHaveEveryPathOnce(t *testing.T) {
 	f := newFixture(t, `mkdir -p a/b; touch a/b/c a-b "$(printf 'x\377')"`, "mkdir a .btrmesh-restore-X; touch a/d a.txt z")
 	f.shell(f.share, "touch a-b")
-	paths := func(list control.FileList, err error) (names []string, next string, _ error) {
+	paths := func(list fileapi.FileList, err error) (names []string, next string, _ error) {
 		for _, e := range list.Entries {
 			names = append(names, e.Path)
 		}
@@ -209,16 +211,16 @@ func TestBrowser_PagesHaveEveryPathOnce(t *testing.T) {
 	}
 	for want, page := range map[string]func(after string, limit int) ([]string, string, error){
 		"a a.txt z": func(after string, limit int) ([]string, string, error) {
-			return paths(f.List(t.Context(), control.ListFiles{Path: "photos", After: after, Limit: limit}))
+			return paths(f.List(t.Context(), fileapi.ListFiles{Path: "photos", After: after, Limit: limit}))
 		},
 		`a a.txt x\xff z`: func(after string, limit int) ([]string, string, error) {
-			return paths(f.List(t.Context(), control.ListFiles{Path: "photos", Deleted: true, After: after, Limit: limit}))
+			return paths(f.List(t.Context(), fileapi.ListFiles{Path: "photos", Deleted: true, After: after, Limit: limit}))
 		},
 		`a a/b a/b/c a/d a-b a.txt x\xff z`: func(after string, limit int) ([]string, string, error) {
-			return paths(f.Find(t.Context(), control.FindFiles{Path: "photos", Pattern: "*", After: after, Limit: limit}))
+			return paths(f.Find(t.Context(), fileapi.FindFiles{Path: "photos", Pattern: "*", After: after, Limit: limit}))
 		},
 		`a/b a/b/c a/d a-b a.txt x\xff z`: func(after string, limit int) (names []string, _ string, _ error) {
-			req := control.DiffSnapshots{Path: "photos", From: "2026-12-01", To: "latest", After: after, Limit: limit}
+			req := fileapi.DiffSnapshots{Path: "photos", From: "2026-12-01", To: "latest", After: after, Limit: limit}
 			diff, err := f.Diff(t.Context(), req)
 			for _, c := range diff.Changes {
 				names = append(names, c.Path)
@@ -241,8 +243,8 @@ func TestBrowser_PagesHaveEveryPathOnce(t *testing.T) {
 }
 
 func TestList_ExplainsShareWithoutSnapshots(t *testing.T) {
-	_, err := newFixture(t).List(t.Context(), control.ListFiles{Path: "photos"})
-	if err == nil || control.AsError(err).Code != control.CodeSnapshotNotFound {
+	_, err := newFixture(t).List(t.Context(), fileapi.ListFiles{Path: "photos"})
+	if err == nil || problem.AsError(err).Code != problem.CodeSnapshotNotFound {
 		t.Errorf("error is %v", err)
 	}
 }
@@ -257,11 +259,11 @@ func TestResolve_PrefersLongestAddress(t *testing.T) {
 	}}
 	for given, want := range map[string]string{
 		"home/": "home .", "home/media/x": "home/media x", "home/media2": "home media2", "home@a/x": "home@a x",
-		"docs/x": control.CodeAmbiguous, "hom/x": control.CodeShareNotFound,
+		"docs/x": problem.CodeAmbiguous, "hom/x": problem.CodeShareNotFound,
 	} {
 		var got string
 		if places, err := b.resolve(given, ""); err != nil {
-			got = control.AsError(err).Code
+			got = problem.AsError(err).Code
 		} else {
 			got = places[0].share.Name + " " + places[0].path
 		}
@@ -275,7 +277,7 @@ func TestList_FindsDeletedFilesInAllFolders(t *testing.T) {
 	f := newFixture(t, "mkdir -p a/b/gone c; touch a/b/gone/1 a/b/gone/2 a/b/one a/b/stays c/two")
 	f.shell(f.share, "mkdir -p a/b c; touch a/b/stays")
 	for _, limit := range []int{0, 1} {
-		req := control.ListFiles{Path: "photos", Deleted: true, Recursive: true, Limit: limit}
+		req := fileapi.ListFiles{Path: "photos", Deleted: true, Recursive: true, Limit: limit}
 		var got []string
 		for isFirst := true; isFirst || req.After != ""; isFirst = false {
 			list, err := f.List(t.Context(), req)

@@ -8,9 +8,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/filetree"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 )
 
 // A database is whole only with the journal that it had at the same instant. Without that journal it lacks its last
@@ -25,7 +26,7 @@ type journalPlan struct {
 }
 
 // planJournals fails if restoring t to dest would give a database the wrong journal.
-func (t tree) planJournals(ctx context.Context, dest destination, req control.RestoreFile) (journalPlan, error) {
+func (t tree) planJournals(ctx context.Context, dest destination, req fileapi.RestoreFile) (journalPlan, error) {
 	b := t.history.browser
 	if dest.IsDir && req.Overwrite {
 		return journalPlan{}, t.checkFolderJournals(ctx, dest)
@@ -33,7 +34,7 @@ func (t tree) planJournals(ctx context.Context, dest destination, req control.Re
 	if !t.root.Entry.IsRegular() || b.isTrial {
 		return journalPlan{}, nil
 	}
-	dir, err := b.openLiveDir(path.Dir(control.UnescapePath(dest.name)))
+	dir, err := b.openLiveDir(path.Dir(shell.UnescapePath(dest.name)))
 	if err != nil {
 		return journalPlan{}, err
 	}
@@ -51,9 +52,9 @@ func (t tree) planJournals(ctx context.Context, dest destination, req control.Re
 }
 
 // planDatabase compares the journals of the file t with those beside dest, which is in dir.
-func (t tree) planDatabase(ctx context.Context, dir liveDir, dest destination, req control.RestoreFile) (plan journalPlan, _ error) {
+func (t tree) planDatabase(ctx context.Context, dir liveDir, dest destination, req fileapi.RestoreFile) (plan journalPlan, _ error) {
 	for _, suffix := range journalSuffixes {
-		name := path.Base(control.UnescapePath(dest.name)) + suffix
+		name := path.Base(shell.UnescapePath(dest.name)) + suffix
 		if suffix == indexSuffix || len(name) > maxNameBytes {
 			continue
 		}
@@ -73,17 +74,17 @@ func (t tree) planDatabase(ctx context.Context, dir liveDir, dest destination, r
 		switch {
 		case isRestoredToo, !wasJournal && !isJournal:
 		case !wasJournal:
-			return plan, t.refuseMix(dest, "the journal "+control.EscapePath(name)+" beside it is from another time, and would corrupt it")
+			return plan, t.refuseMix(dest, "the journal "+shell.EscapePath(name)+" beside it is from another time, and would corrupt it")
 		case !isTaken && !dest.Exists:
 			plan.along = append(plan.along, stored)
-			plan.warning = "the last changes of this database are in " + control.EscapePath(name) + ", which comes with it; keep the two together"
+			plan.warning = "the last changes of this database are in " + shell.EscapePath(name) + ", which comes with it; keep the two together"
 		default:
 			isSame, err := live.equals(stored.content(ctx))
 			if err != nil {
 				return plan, err
 			}
 			if !isSame {
-				return plan, t.refuseMix(dest, "it is whole only with the journal "+control.EscapePath(path.Base(stored.history.path))+" of that time")
+				return plan, t.refuseMix(dest, "it is whole only with the journal "+shell.EscapePath(path.Base(stored.history.path))+" of that time")
 			}
 		}
 	}
@@ -91,8 +92,8 @@ func (t tree) planDatabase(ctx context.Context, dir liveDir, dest destination, r
 }
 
 // planJournal compares the database of the journal t with the one beside dest, which is in dir.
-func (t tree) planJournal(ctx context.Context, dir liveDir, dest destination, req control.RestoreFile) (journalPlan, error) {
-	name := path.Base(control.UnescapePath(dest.name))
+func (t tree) planJournal(ctx context.Context, dir liveDir, dest destination, req fileapi.RestoreFile) (journalPlan, error) {
+	name := path.Base(shell.UnescapePath(dest.name))
 	if dest.Exists && !req.Overwrite {
 		live, _, err := dir.file(ctx, name)
 		if err != nil {
@@ -115,7 +116,7 @@ func (t tree) planJournal(ctx context.Context, dir liveDir, dest destination, re
 	if differs, err := t.differsFrom(ctx, stored, live); err != nil || !differs {
 		return journalPlan{}, err
 	}
-	reason := "it is the journal of another state of " + control.EscapePath(database) + ", and would corrupt that database"
+	reason := "it is the journal of another state of " + shell.EscapePath(database) + ", and would corrupt that database"
 	if req.Undoable {
 		return journalPlan{}, t.refuseMix(dest, reason)
 	}
@@ -147,8 +148,8 @@ func (s selection) storedFile(ctx context.Context, name string) (file selection,
 }
 
 // alsoRestores reports whether the batch of req restores another path from the same time.
-func (b *Browser) alsoRestores(req control.RestoreFile, other string) bool {
-	return slices.ContainsFunc(b.Batch, func(r control.RestoreFile) bool { return r.Path == other && r.At == req.At })
+func (b *Browser) alsoRestores(req fileapi.RestoreFile, other string) bool {
+	return slices.ContainsFunc(b.Batch, func(r fileapi.RestoreFile) bool { return r.Path == other && r.At == req.At })
 }
 
 // checkFolderJournals fails if overwriting a directory would replace a database and leave its journal.
@@ -178,7 +179,7 @@ func (t tree) checkFolderJournals(ctx context.Context, dest destination) error {
 // journalsLeftIn returns the journals that the directory s lacks, although it has their databases. s is restored to
 // the path rel below dest.
 func (s selection) journalsLeftIn(ctx context.Context, dest destination, rel string) (left filetree.Paths, _ error) {
-	dir, err := s.history.browser.openLiveDir(path.Join(control.UnescapePath(dest.name), rel))
+	dir, err := s.history.browser.openLiveDir(path.Join(shell.UnescapePath(dest.name), rel))
 	if err != nil {
 		return left, err
 	}
@@ -200,9 +201,9 @@ func (s selection) journalsLeftIn(ctx context.Context, dest destination, rel str
 }
 
 // refuseMix returns the error for a restore that would give a database the wrong journal.
-func (t tree) refuseMix(dest destination, reason string) *control.Error {
+func (t tree) refuseMix(dest destination, reason string) *problem.Error {
 	h, snapshot := t.history, t.root.snapshot.name
-	e := control.Errorf(control.CodeJournalMismatch, "cannot restore %s from snapshot %s: %s. Nothing was changed.", dest.name, snapshot, reason)
+	e := problem.Errorf(problem.CodeJournalMismatch, "cannot restore %s from snapshot %s: %s. Nothing was changed.", dest.name, snapshot, reason)
 	folder := dest.name
 	if !dest.IsDir {
 		folder = path.Dir(folder)
@@ -227,7 +228,7 @@ func restoreBesideHint(subject, snapshot, dest string) string {
 // restoreJournals restores the journals of a database before the database itself, so that a repetition completes an
 // interrupted restore.
 func (r *restoring) restoreJournals(ctx context.Context, journals []tree) error {
-	name := control.UnescapePath(r.dest.name)
+	name := shell.UnescapePath(r.dest.name)
 	for _, journal := range journals {
 		if err := r.restoreBeside(ctx, journal, name+strings.TrimPrefix(journal.history.path, r.history.path)); err != nil {
 			return err
@@ -273,7 +274,7 @@ func (t tree) journalWarnings(ctx context.Context) (warnings []string) {
 	for _, suffix := range journalSuffixes {
 		journal, exists, err := t.storedJournal(ctx, suffix)
 		if exists || err != nil { // an unreadable journal is no reason to withhold the file
-			name := control.EscapePath(path.Base(journal.history.path))
+			name := shell.EscapePath(path.Base(journal.history.path))
 			warnings = append(warnings, "the last changes of this database are in "+name+"; download that too, or the folder")
 		}
 	}

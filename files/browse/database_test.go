@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 // journalScript defines shell functions that write a file with the signature of a journal, and a version.
@@ -22,13 +23,13 @@ func TestRestore_KeepsDatabaseWithItsJournal(t *testing.T) {
 		crashed = newer + "; wal db-wal 2"
 		refused = "refused"
 	)
-	overwrite := func(path string) control.RestoreFile {
-		return control.RestoreFile{Path: "photos/" + path, Overwrite: true, Undoable: true}
+	overwrite := func(path string) fileapi.RestoreFile {
+		return fileapi.RestoreFile{Path: "photos/" + path, Overwrite: true, Undoable: true}
 	}
-	to := func(path, to string) control.RestoreFile { return control.RestoreFile{Path: "photos/" + path, To: to} }
+	to := func(path, to string) fileapi.RestoreFile { return fileapi.RestoreFile{Path: "photos/" + path, To: to} }
 	for name, test := range map[string]struct {
 		stored, live string
-		req          control.RestoreFile
+		req          fileapi.RestoreFile
 		want         string
 	}{
 		"both have a journal":      {open, crashed, overwrite("db"), refused},
@@ -68,7 +69,7 @@ func TestRestore_KeepsDatabaseWithItsJournal(t *testing.T) {
 				err := f.restore(t.Context(), test.req)
 				got := f.shell(f.share, listVersions)
 				switch {
-				case test.want == refused && (err == nil || control.AsError(err).Code != control.CodeJournalMismatch || got != before):
+				case test.want == refused && (err == nil || problem.AsError(err).Code != problem.CodeJournalMismatch || got != before):
 					t.Errorf("dry run %t: ended with %v and left %s, want a refusal", isDry, err, got)
 				case test.want != refused && (err != nil || (isDry && got != before) || (!isDry && got != test.want)):
 					t.Errorf("dry run %t: ended with %v and left %s, want %s", isDry, err, got, test.want)
@@ -85,7 +86,7 @@ func TestRestore_BatchReplacesDatabaseAndJournal(t *testing.T) {
 		f.shell(f.share, journalScript+"echo 2 >db; wal db-wal 2")
 		f.Batch = nil
 		for _, name := range order {
-			f.Batch = append(f.Batch, control.RestoreFile{Path: "photos/" + name, At: "latest", Overwrite: true, Undoable: true})
+			f.Batch = append(f.Batch, fileapi.RestoreFile{Path: "photos/" + name, At: "latest", Overwrite: true, Undoable: true})
 		}
 		for _, req := range f.Batch {
 			if err := f.restore(t.Context(), req); err != nil {
@@ -101,7 +102,7 @@ func TestRestore_BatchReplacesDatabaseAndJournal(t *testing.T) {
 func TestDownload_NamesTheJournalOfADatabase(t *testing.T) {
 	f := newFixture(t, journalScript+"echo 1 >db; wal db-wal 1")
 	var warnings string
-	err := f.Download(t.Context(), control.DownloadFile{Path: "photos/db"}, func(a control.Attachment) io.Writer {
+	err := f.Download(t.Context(), fileapi.DownloadFile{Path: "photos/db"}, func(a fileapi.Attachment) io.Writer {
 		warnings = a.WarningLines
 		return io.Discard
 	})

@@ -7,20 +7,21 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 )
 
 // No snapshot records a deletion. It lies between the last snapshot that has the path and the next one.
 
 // readSince returns the time from which a request wants deletions reversed, or zero for all.
-func (h *history) readSince(req control.RestoreFile) (time.Time, error) {
+func (h *history) readSince(req fileapi.RestoreFile) (time.Time, error) {
 	switch {
 	case req.Since == "":
 		return time.Time{}, nil
 	case req.At != "" || req.Overwrite || !req.Missing:
-		return time.Time{}, control.Usage("--since selects among the missing files of a folder, so it excludes --at and --overwrite.")
+		return time.Time{}, problem.Usage("--since selects among the missing files of a folder, so it excludes --at and --overwrite.")
 	case isLatest(req.Since) || snapshotName.MatchString(req.Since):
 		s, err := h.choose(req.Since)
 		if err != nil {
@@ -30,10 +31,10 @@ func (h *history) readSince(req control.RestoreFile) (time.Time, error) {
 	}
 	since, err := parse.Since(req.Since, h.browser.Now)
 	if err != nil {
-		return time.Time{}, control.Usage("cannot read the time %q: %v.", req.Since, err)
+		return time.Time{}, problem.Usage("cannot read the time %q: %v.", req.Since, err)
 	}
 	if since.After(h.browser.Now) {
-		return time.Time{}, control.Usage("the time %q is in the future.", req.Since)
+		return time.Time{}, problem.Usage("the time %q is in the future.", req.Since)
 	}
 	return since, nil
 }
@@ -86,15 +87,15 @@ func (h *history) currentSince(since time.Time, snapshots []*snapshot) []*snapsh
 }
 
 // deletions groups missing paths by the time at which they were gone, newest first.
-type deletions []control.Deletion
+type deletions []fileapi.Deletion
 
 // add includes a path whose last snapshot is seen.
 func (list *deletions) add(name string, seen *snapshot, gone time.Time) {
-	i, exists := slices.BinarySearchFunc(*list, gone, func(d control.Deletion, gone time.Time) int {
+	i, exists := slices.BinarySearchFunc(*list, gone, func(d fileapi.Deletion, gone time.Time) int {
 		return cmp.Or(seq.TrueFirst(d.GoneAt.IsZero(), gone.IsZero()), gone.Compare(d.GoneAt))
 	})
 	if !exists {
-		*list = slices.Insert(*list, i, control.Deletion{LastSeenAt: seen.taken, GoneAt: gone})
+		*list = slices.Insert(*list, i, fileapi.Deletion{LastSeenAt: seen.taken, GoneAt: gone})
 	}
 	group := &(*list)[i]
 	if seen.taken.Before(group.LastSeenAt) { // a nested subvolume has its own snapshots

@@ -6,17 +6,18 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
-func (f *fixture) mustRestore(req control.RestoreFile) (result control.FileRestore) {
+func (f *fixture) mustRestore(req fileapi.RestoreFile) (result fileapi.FileRestore) {
 	f.t.Helper()
-	err := f.Restore(f.t.Context(), req, func(r control.FileRestore) error {
+	err := f.Restore(f.t.Context(), req, func(r fileapi.FileRestore) error {
 		result = r
 		return nil
 	})
 	if err != nil {
-		f.t.Fatalf("%+v: %v %q", req, err, control.AsError(err).Facts)
+		f.t.Fatalf("%+v: %v %q", req, err, problem.AsError(err).Facts)
 	}
 	return result
 }
@@ -38,7 +39,7 @@ func TestRestore_SinceSelectsRecentDeletions(t *testing.T) {
 		"latest":           "./c=3",
 	} {
 		f := withThreeDeletions(t)
-		f.mustRestore(control.RestoreFile{Path: "photos", Missing: true, Since: since})
+		f.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, Since: since})
 		if got := f.shell(f.share, listFiles); got != want {
 			t.Errorf("since %s: the share has %s, want %s", since, got, want)
 		}
@@ -54,7 +55,7 @@ func TestRestore_SinceIncludesDeletionsWhileTheClockWasBehind(t *testing.T) {
 		taken := december(i+1).AddDate(-1, 0, 0)
 		f.local.Add(Snapshot{Origin: id, Name: btrfs.SnapshotName(taken), Taken: taken}, id)
 	}
-	f.mustRestore(control.RestoreFile{Path: "photos", Missing: true, Since: "today"})
+	f.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, Since: "today"})
 	if got, want := f.shell(f.share, listFiles), "./a=2 ./b=3"; got != want {
 		t.Errorf("the share has %s, want %s", got, want)
 	}
@@ -62,7 +63,7 @@ func TestRestore_SinceIncludesDeletionsWhileTheClockWasBehind(t *testing.T) {
 
 func TestRestore_SinceRefusesBadInput(t *testing.T) {
 	f := withThreeDeletions(t)
-	for _, req := range []control.RestoreFile{
+	for _, req := range []fileapi.RestoreFile{
 		{Path: "photos", Since: "soon"},
 		{Path: "photos", Since: "2030-01-01"},
 		{Path: "photos", Since: "today", At: "latest"},
@@ -70,21 +71,21 @@ func TestRestore_SinceRefusesBadInput(t *testing.T) {
 		{Path: "photos/a", Since: "today"},
 	} {
 		req.Missing = true
-		if err := f.restore(t.Context(), req); err == nil || control.AsError(err).Code != control.CodeUsage || f.shell(f.share, "ls") != "" {
+		if err := f.restore(t.Context(), req); err == nil || problem.AsError(err).Code != problem.CodeUsage || f.shell(f.share, "ls") != "" {
 			t.Errorf("%+v: %v", req, err)
 		}
 	}
 }
 
 func TestRestore_GroupsByTimeOfDeletion(t *testing.T) {
-	want := []control.Deletion{
+	want := []fileapi.Deletion{
 		{LastSeenAt: december(3), Count: 1, Paths: []string{"c"}},
 		{LastSeenAt: december(2), GoneAt: december(3), Count: 1, Paths: []string{"b"}},
 		{LastSeenAt: december(1), GoneAt: december(2), Count: 1, Paths: []string{"a"}},
 	}
 	f := withThreeDeletions(t)
 	for _, dry := range []bool{true, false} {
-		got := f.mustRestore(control.RestoreFile{Path: "photos", Missing: true, Dry: control.Dry{DryRun: dry}}).Deletions
+		got := f.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, DryRun: dry}).Deletions
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("dry run %t: the groups are %+v", dry, got)
 		}
@@ -95,7 +96,7 @@ func TestRestore_OverwriteNamesTheFilesThatItLeft(t *testing.T) {
 	f := newFixture(t, "mkdir -p d/sub; echo old | tee d/db d/sub/f")
 	f.shell(f.share, "mkdir -p d/sub d/new; echo new | tee d/db d/db-wal d/sub/g d/new/h outside")
 	f.withSaves("true")
-	result := f.mustRestore(control.RestoreFile{Path: "photos/d", At: "latest", Overwrite: true, Undoable: true})
+	result := f.mustRestore(fileapi.RestoreFile{Path: "photos/d", At: "latest", Overwrite: true, Undoable: true})
 	if strings.Join(result.Left, " ") != "db-wal new sub/g" || !result.CanRollBack {
 		t.Errorf("result: %+v", result)
 	}

@@ -6,35 +6,36 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/shell"
 )
 
-func describeFile(e filetree.Entry) control.File {
-	f := control.File{
-		Path: control.EscapePath(e.Path), Name: control.EscapePath(path.Base(e.Path)), Type: control.FileSpecial,
+func describeFile(e filetree.Entry) fileapi.File {
+	f := fileapi.File{
+		Path: shell.EscapePath(e.Path), Name: shell.EscapePath(path.Base(e.Path)), Type: fileapi.FileSpecial,
 		SizeBytes: e.Size, Mode: fmt.Sprintf("%04o", e.Permissions()), UID: e.UID, GID: e.GID,
-		LinkTarget: control.EscapePath(e.Target),
+		LinkTarget: shell.EscapePath(e.Target),
 	}
 	if t := e.Modified.UTC(); t.Year() >= 1 && t.Year() <= 9999 { // the range of RFC 3339
 		f.ModifiedAt = t
 	}
 	switch {
 	case e.IsRegular():
-		f.Type = control.FileRegular
+		f.Type = fileapi.FileRegular
 	case e.IsDir():
-		f.Type = control.FileDirectory
+		f.Type = fileapi.FileDirectory
 	case e.IsSymlink():
-		f.Type = control.FileSymlink
+		f.Type = fileapi.FileSymlink
 	}
 	return f
 }
 
-func (s sighting) describe() control.FileEntry {
-	return control.FileEntry{File: describeFile(s.Entry), FileSnapshot: s.snapshot.describe(), MovedTo: control.EscapePath(s.movedTo)}
+func (s sighting) describe() fileapi.FileEntry {
+	return fileapi.FileEntry{File: describeFile(s.Entry), FileSnapshot: s.snapshot.describe(), MovedTo: shell.EscapePath(s.movedTo)}
 }
 
-func (s *snapshot) describe() control.FileSnapshot {
-	return control.FileSnapshot{Snapshot: s.name, TakenAt: s.taken.UTC(), Locations: locationNames(s.holders)}
+func (s *snapshot) describe() fileapi.FileSnapshot {
+	return fileapi.FileSnapshot{Snapshot: s.name, TakenAt: s.taken.UTC(), Locations: locationNames(s.holders)}
 }
 
 // locationNames names each holder once, cheapest first.

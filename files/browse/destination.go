@@ -11,10 +11,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // destination is an open destination with its absolute, escaped path.
@@ -25,13 +26,13 @@ type destination struct {
 
 // destinationFor opens the place to which req restores file, if the user may write there. It
 // leaves an existing file to the caller.
-func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.RestoreFile) (destination, error) {
+func (b *Browser) destinationFor(h *history, file filetree.Entry, req fileapi.RestoreFile) (destination, error) {
 	name, err := b.destinationPath(h, file, req)
 	if err != nil {
 		return destination{}, err
 	}
 	if err := container.CheckPersistent(name); err != nil {
-		return destination{}, fail.NotPersistent("restored files", control.EscapePath(name), err)
+		return destination{}, fail.NotPersistent("restored files", shell.EscapePath(name), err)
 	}
 	dest, err := b.openDestination(name)
 	if err != nil {
@@ -57,11 +58,11 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.Re
 
 // isOriginalPlace reports whether dest is the requested path in the live share.
 func (h *history) isOriginalPlace(dest destination) bool {
-	return h.share.Dir != "" && dest.name == control.EscapePath(path.Join(h.share.Dir, h.path))
+	return h.share.Dir != "" && dest.name == shell.EscapePath(path.Join(h.share.Dir, h.path))
 }
 
 // missingCommand returns the command that restores only the missing files of the requested directory.
-func missingCommand(h *history, dest destination, req control.RestoreFile) string {
+func missingCommand(h *history, dest destination, req fileapi.RestoreFile) string {
 	command := shell.Command("sudo btrmesh restore %s", h.subject())
 	if req.At != "" {
 		command += shell.Command(" --at %s", req.At)
@@ -72,16 +73,16 @@ func missingCommand(h *history, dest destination, req control.RestoreFile) strin
 	return command
 }
 
-func (b *Browser) destinationPath(h *history, file filetree.Entry, req control.RestoreFile) (string, error) {
-	to := control.UnescapePath(req.To)
+func (b *Browser) destinationPath(h *history, file filetree.Entry, req fileapi.RestoreFile) (string, error) {
+	to := shell.UnescapePath(req.To)
 	switch {
 	case to == "" && h.share.Dir == "":
-		return "", control.Usage("%s is not a live share here, so the restore needs a destination.", h.share.Name).
+		return "", problem.Usage("%s is not a live share here, so the restore needs a destination.", h.share.Name).
 			Hint("--to PATH")
 	case to == "":
 		return b.livePath(h, req), nil
 	case !path.IsAbs(to):
-		return "", control.Usage("the destination %q is not an absolute path.", to)
+		return "", problem.Usage("the destination %q is not an absolute path.", to)
 	}
 	info, err := os.Lstat(to)
 	if fileIntoDir := err == nil && info.IsDir() && !file.IsDir(); fileIntoDir || strings.HasSuffix(to, "/") {
@@ -92,11 +93,11 @@ func (b *Browser) destinationPath(h *history, file filetree.Entry, req control.R
 }
 
 // livePath returns the destination of a restore in place.
-func (b *Browser) livePath(h *history, req control.RestoreFile) string {
+func (b *Browser) livePath(h *history, req fileapi.RestoreFile) string {
 	usual := path.Join(h.share.Dir, h.path)
-	typed := path.Clean(control.UnescapePath(req.Path))
+	typed := path.Clean(shell.UnescapePath(req.Path))
 	if !path.IsAbs(typed) {
-		typed = path.Join(control.UnescapePath(req.Cwd), typed)
+		typed = path.Join(shell.UnescapePath(req.Cwd), typed)
 	}
 	if !path.IsAbs(typed) || b.realPath(typed, anyLink) != usual {
 		return usual
@@ -123,7 +124,7 @@ func visiblePath(typed, usual string) string {
 }
 
 func (b *Browser) openDestination(name string) (destination, error) {
-	dest, base := destination{name: control.EscapePath(name)}, b.baseOf(name)
+	dest, base := destination{name: shell.EscapePath(name)}, b.baseOf(name)
 	switch {
 	case base == "" && !b.Root:
 		return dest, fail.OutsidePool(dest.name)
@@ -154,15 +155,15 @@ func (b *Browser) openBase(base string) (*os.File, error) {
 
 // explain converts an error from writing to d.
 func (d destination) explain(err error) error {
-	_, explained := errors.AsType[*control.Error](err)
+	_, explained := errors.AsType[*problem.Error](err)
 	switch {
 	case err == nil, explained:
 		return err
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return fail.NoSpaceToRestore(d.name, path.Dir(d.name))
 	case errors.Is(err, filetree.ErrUnsaved):
-		return control.Errorf(control.CodeShareInUse, "cannot overwrite %s: %s.", d.name, control.EscapePath(err.Error())).
+		return problem.Errorf(problem.CodeShareInUse, "cannot overwrite %s: %s.", d.name, shell.EscapePath(err.Error())).
 			Fact("stop the programs that write there and repeat the command, or restore to a new place with --to")
 	}
-	return fail.BadDestination(d.name, control.EscapePath(err.Error()))
+	return fail.BadDestination(d.name, shell.EscapePath(err.Error()))
 }

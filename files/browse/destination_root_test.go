@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 // mount runs a script that mounts something at usb, and returns that path.
@@ -34,7 +35,7 @@ func TestRestore_WritesToExFAT(t *testing.T) {
 				echo upper >NAME.txt; echo lower >name.txt; echo tail >holes; truncate -s 1M holes
 				chown -R 1234:1234 .; setfacl -m u:77:r link; chmod 4750 holes; touch -d 2020-02-02 holes`)
 			usb := f.mountExFAT(options)
-			result, err := f.restoreOver(t.Context(), &link{}, control.RestoreFile{Path: "photos/d", To: usb + "/"})
+			result, err := f.restoreOver(t.Context(), &link{}, fileapi.RestoreFile{Path: "photos/d", To: usb + "/"})
 			if err != nil || len(result.Warnings) != 1 {
 				t.Fatalf("result is %+v, %v", result, err)
 			}
@@ -53,14 +54,14 @@ func TestRestore_WritesToExFAT(t *testing.T) {
 			}
 
 			f.shell(usb, "echo changed >d/link; rm d/holes")
-			for _, req := range []control.RestoreFile{
+			for _, req := range []fileapi.RestoreFile{
 				{Path: "photos/d/holes", To: usb + "/d/"}, {Path: "photos/d", To: usb + "/", Overwrite: true},
 			} {
 				if err := f.restore(t.Context(), req); err != nil {
 					t.Errorf("%+v: %v", req, err)
 				}
 			}
-			if err := f.restore(t.Context(), control.RestoreFile{Path: "photos/d/symlink", To: usb + "/"}); err == nil {
+			if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d/symlink", To: usb + "/"}); err == nil {
 				t.Error("a symbolic link was reported as restored")
 			}
 			if got := f.shell(usb, check); got != want {
@@ -75,7 +76,7 @@ func TestRestore_RefillsExFAT(t *testing.T) {
 	f := newFixture(t, `mkdir -p d/x:y; cd d; echo colon >a:b; echo plain >a_b; echo upper >NAME; echo lower >name
 		echo inner >x:y/file; ln -s a_b link`)
 	usb := f.mountExFAT("umask=0")
-	req := control.RestoreFile{Path: "photos/d", To: usb + "/", Missing: true}
+	req := fileapi.RestoreFile{Path: "photos/d", To: usb + "/", Missing: true}
 	const check = `cd d; cat a_b a_b~* NAME name~* x_y~*/file; find . -type f | wc -l`
 	for _, step := range []struct {
 		script  string
@@ -95,7 +96,7 @@ func TestRestore_RefillsExFAT(t *testing.T) {
 //test:full
 func TestRestore_ContinuesOnExFAT(t *testing.T) {
 	f := newFixture(t, largeFiles)
-	req := control.RestoreFile{Path: "photos/d/a", To: f.mountExFAT("umask=0") + "/a"}
+	req := fileapi.RestoreFile{Path: "photos/d/a", To: f.mountExFAT("umask=0") + "/a"}
 	if _, err := f.restoreOver(t.Context(), &link{breakAt: 3 * mib}, req); err == nil {
 		t.Fatal("the interrupted restore succeeded")
 	}
@@ -109,17 +110,17 @@ func TestRestore_ExplainsProtectedDirectory(t *testing.T) {
 	f := newFixture(t, "mkdir d; echo old >d/file")
 	etc := f.mount("mkdir -p real/d; echo live >real/d/file; mount --bind -o ro real usb")
 	f.Sandbox.ReadOnly = []string{etc}
-	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/d", To: etc + "/d", Overwrite: true, Dry: control.Dry{DryRun: true}})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d", To: etc + "/d", Overwrite: true, DryRun: true})
 	if err == nil || !strings.Contains(err.Error(), "sandbox") {
 		t.Fatalf("error is %v", err)
 	}
 
 	// Follow the hint, with a private directory for /root and without the read-only mount.
-	hint := strings.NewReplacer(" /root/", " "+f.dir+"/outside/", etc, f.dir+"/real").Replace(control.AsError(err).Hints[0])
+	hint := strings.NewReplacer(" /root/", " "+f.dir+"/outside/", etc, f.dir+"/real").Replace(problem.AsError(err).Hints[0])
 	restore, copying, _ := strings.Cut(hint, " && sudo ")
 	words := strings.Fields(restore)
 	after := func(word string) string { return words[slices.Index(words, word)+1] }
-	if err := f.restore(t.Context(), control.RestoreFile{Path: after("restore"), At: after("--at"), To: after("--to")}); err != nil {
+	if err := f.restore(t.Context(), fileapi.RestoreFile{Path: after("restore"), At: after("--at"), To: after("--to")}); err != nil {
 		t.Fatal(err)
 	}
 	if got := f.shell(etc, copying+"; cat d/file d/file.~1~"); got != "old live" {
@@ -131,11 +132,11 @@ func TestRestore_LimitsDataInTmpfs(t *testing.T) {
 	f := newFixture(t, largeFiles)
 	memory := f.mount("mount -t tmpfs none usb")
 	f.Sandbox.FreeMemory = func() (int64, bool, error) { return 5 * mib, true, nil }
-	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/d", To: memory + "/"})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d", To: memory + "/"})
 	if err == nil || !strings.Contains(err.Error(), "memory limit") || f.shell(memory, "ls -A") != "" {
 		t.Errorf("error is %v, or files were left", err)
 	}
-	if err := f.restore(t.Context(), control.RestoreFile{Path: "photos/d/a", To: memory + "/"}); err != nil {
+	if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d/a", To: memory + "/"}); err != nil {
 		t.Fatal(err)
 	}
 	f.wantRestored("d/a", memory+"/a")

@@ -9,36 +9,38 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // Diff returns one page of the changes between two snapshots.
-func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.SnapshotDiff, error) {
+func (b *Browser) Diff(ctx context.Context, req fileapi.DiffSnapshots) (fileapi.SnapshotDiff, error) {
 	limit, err := pageSize(req.Limit)
 	if err != nil {
-		return control.SnapshotDiff{}, err
+		return fileapi.SnapshotDiff{}, err
 	}
-	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (diff control.SnapshotDiff, _ error) {
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (diff fileapi.SnapshotDiff, _ error) {
 		from, to, err := h.chooseEnds(ctx, req)
 		if err != nil {
 			return diff, err
 		}
-		diff.Share, diff.From = control.EscapePath(h.share.Name), from.describe()
-		diff.Path = control.EscapePath(h.path)
+		diff.Share, diff.From = shell.EscapePath(h.share.Name), from.describe()
+		diff.Path = shell.EscapePath(h.path)
 		if !to.isLive() {
 			diff.To = new(to.describe())
 		}
 		preferCommonHolder(from, to)
-		below := filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}
+		below := filetree.Range{Dir: h.path, Recursive: true, After: shell.UnescapePath(req.After)}
 		ofParts, err := h.changedParts(ctx, below, from, to)
 		if err != nil {
 			return diff, err
 		}
 		diff.Changes, err = h.changes(ctx, below, from, to, limit+1)
 		diff.Changes = append(diff.Changes, ofParts...)
-		slices.SortStableFunc(diff.Changes, func(a, b control.FileChange) int {
-			return filetree.Compare(control.UnescapePath(a.Path), control.UnescapePath(b.Path))
+		slices.SortStableFunc(diff.Changes, func(a, b fileapi.FileChange) int {
+			return filetree.Compare(shell.UnescapePath(a.Path), shell.UnescapePath(b.Path))
 		})
 		if len(diff.Changes) > limit {
 			diff.Changes, diff.Next = diff.Changes[:limit], diff.Changes[limit-1].Path
@@ -49,7 +51,7 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 
 // changedParts returns the nested subvolumes that the live share has lost, each standing for its content. It notes that
 // the others are not compared.
-func (h *history) changedParts(ctx context.Context, r filetree.Range, from, to *snapshot) ([]control.FileChange, error) {
+func (h *history) changedParts(ctx context.Context, r filetree.Range, from, to *snapshot) ([]fileapi.FileChange, error) {
 	var gone []*part
 	for _, p := range h.parts(slices.DeleteFunc([]*snapshot{from, to}, (*snapshot).isLive), true, nesting.Options{}) {
 		switch {
@@ -64,15 +66,15 @@ func (h *history) changedParts(ctx context.Context, r filetree.Range, from, to *
 	if err != nil {
 		return nil, err
 	}
-	var changes []control.FileChange
+	var changes []fileapi.FileChange
 	for _, root := range roots {
-		changes = append(changes, control.FileChange{Change: control.FileDeleted, File: describeFile(root.Entry)})
+		changes = append(changes, fileapi.FileChange{Change: fileapi.FileDeleted, File: describeFile(root.Entry)})
 	}
 	return changes, nil
 }
 
 func (h *history) noteSeparate(ctx context.Context, part string) {
-	h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, part))+" separately")
+	h.noteOmission(ctx, "compare the nested subvolume "+shell.EscapePath(path.Join(h.share.Name, part))+" separately")
 }
 
 // partFinder returns a function that names the nested subvolume of s at or above a path, or returns "".
@@ -97,7 +99,7 @@ func (h *history) partFinder(s *snapshot) func(name string) string {
 }
 
 // chooseEnds returns the snapshots to compare. At least one has the requested directory.
-func (h *history) chooseEnds(ctx context.Context, req control.DiffSnapshots) (from, to *snapshot, err error) {
+func (h *history) chooseEnds(ctx context.Context, req fileapi.DiffSnapshots) (from, to *snapshot, err error) {
 	if from, err = h.choose(req.From); err != nil {
 		return nil, nil, err
 	}
@@ -115,7 +117,7 @@ func (h *history) chooseEnds(ctx context.Context, req control.DiffSnapshots) (fr
 	case len(found) == 0:
 		return nil, nil, h.notFound()
 	case !slices.ContainsFunc(found, func(s sighting) bool { return s.Entry.IsDir() }):
-		return nil, nil, control.Usage("%s is not a directory.", h.subject())
+		return nil, nil, problem.Usage("%s is not a directory.", h.subject())
 	}
 	return from, to, nil
 }
@@ -131,23 +133,23 @@ func preferCommonHolder(a, b *snapshot) {
 	}
 }
 
-func (h *history) changes(ctx context.Context, r filetree.Range, from, to *snapshot, limit int) ([]control.FileChange, error) {
+func (h *history) changes(ctx context.Context, r filetree.Range, from, to *snapshot, limit int) ([]fileapi.FileChange, error) {
 	scope := h.scopeOf(ctx, Changed, to, from)
 	inFrom := h.cursorIn(scope, r, from)
 	inTo := h.cursorIn(scope, r, to)
 	partBefore := h.partFinder(from)
 	partAfter := h.partFinder(to)
-	changes := []control.FileChange{}
-	add := func(kind control.FileChangeKind, s *sighting) {
-		changes = append(changes, control.FileChange{Change: kind, File: describeFile(s.Entry)})
+	changes := []fileapi.FileChange{}
+	add := func(kind fileapi.FileChangeKind, s *sighting) {
+		changes = append(changes, fileapi.FileChange{Change: kind, File: describeFile(s.Entry)})
 	}
 	// A folder that is a subvolume on the other side is one change, which stands for its content.
-	addUnpaired := func(kind control.FileChangeKind, s *sighting, part string) {
+	addUnpaired := func(kind fileapi.FileChangeKind, s *sighting, part string) {
 		switch part {
 		case "":
 			add(kind, s)
 		case s.Entry.Path:
-			add(control.FileModified, s)
+			add(fileapi.FileModified, s)
 			h.noteSeparate(ctx, part)
 		}
 	}
@@ -158,16 +160,16 @@ func (h *history) changes(ctx context.Context, r filetree.Range, from, to *snaps
 		case before == nil && !h.provesAbsence(ctx, from, to, after.Entry.Path):
 		case after == nil && !h.provesAbsence(ctx, to, from, before.Entry.Path):
 		case before == nil:
-			addUnpaired(control.FileAdded, after, partBefore(after.Entry.Path))
+			addUnpaired(fileapi.FileAdded, after, partBefore(after.Entry.Path))
 		case after == nil:
-			addUnpaired(control.FileDeleted, before, partAfter(before.Entry.Path))
+			addUnpaired(fileapi.FileDeleted, before, partAfter(before.Entry.Path))
 		default:
 			modified, err := h.differ(ctx, *before, *after)
 			if err != nil {
 				return nil, err
 			}
 			if modified {
-				add(control.FileModified, after)
+				add(fileapi.FileModified, after)
 			}
 		}
 	}
@@ -209,5 +211,5 @@ func (h *history) digestOf(ctx context.Context, file sighting) (sum [sha256.Size
 			return found[0].Digest, nil
 		}
 	}
-	return sum, fail.NoReadableCopy(control.EscapePath(file.Entry.Path), nil)
+	return sum, fail.NoReadableCopy(shell.EscapePath(file.Entry.Path), nil)
 }

@@ -14,8 +14,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 )
 
 // Disk is a pool that is read without a daemon or state. Nothing is written to it, so it may be
@@ -29,7 +29,7 @@ type Disk struct {
 }
 
 // OpenDisk lists the replicas in the pool at dir, and reports unreadable ones with
-// control.NoteSilence. It needs root. The caller must call Close.
+// problem.NoteSilence. It needs root. The caller must call Close.
 func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -46,12 +46,12 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	}
 	if err != nil {
 		reason := fmt.Sprintf("some replicas were not searched: %v", err)
-		control.NoteSilence(ctx, control.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
 	}
 	claims, err := readClaims(pool, replicas)
 	if err != nil {
 		reason := fmt.Sprintf("a renamed share may appear under its former name: %v", err)
-		control.NoteSilence(ctx, control.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
 	}
 	return &Disk{Pool: pool, Replicas: replicas, claims: claims, target: target}, nil
 }
@@ -84,7 +84,7 @@ func explainDisk(dir string, err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return fail.DiskNeedsRoot(dir)
 	case err == nil, errors.Is(err, fs.ErrNotExist):
-		return control.Errorf(control.CodeReplicaNotFound, "there are no replicas at %s.", dir).
+		return problem.Errorf(problem.CodeReplicaNotFound, "there are no replicas at %s.", dir).
 			Fact("give the mount point of the pool, which contains %s", btrfs.DirName)
 	}
 	return err

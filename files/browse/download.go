@@ -12,6 +12,8 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -20,8 +22,8 @@ func (h *history) baseName() string {
 	return path.Base(path.Join(cmp.Or(h.share.Nickname, h.share.Dir, h.share.Name), h.path))
 }
 
-// Download is a control.Downloader.
-func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
+// Download is a fileapi.Downloader.
+func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start func(fileapi.Attachment) io.Writer) error {
 	_, err := withHistory(ctx, b, req.Path, "", func(h *history) (control.None, error) {
 		t, err := h.selectTree(ctx, req.At, tolerance{missing: req.AllowMissing})
 		if err != nil {
@@ -34,9 +36,9 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 			return control.None{}, t.refuseUncertain()
 		}
 		h.noteGaps(ctx)
-		a := control.Attachment{Name: control.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
+		a := fileapi.Attachment{Name: shell.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
 		for _, warning := range append(t.knownWarnings(), t.journalWarnings(ctx)...) {
-			a.WarningLines += control.Plain(warning) + "\n"
+			a.WarningLines += shell.Plain(warning) + "\n"
 		}
 		if t.root.Entry.IsRegular() {
 			return control.None{}, t.copyContent(ctx, start(a))

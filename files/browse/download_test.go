@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -17,7 +18,7 @@ func TestDownload_HasASCIIName(t *testing.T) {
 		"café": `attachment; filename=caf_; filename*=utf-8''caf%C3%A9`,
 	} {
 		got := httptest.NewRecorder()
-		err := control.ServeDownload(t.Context(), got, control.DownloadFile{Path: "photos/" + name}, f.Download)
+		err := control.ServeDownload(t.Context(), got, fileapi.DownloadFile{Path: "photos/" + name}, f.Download)
 		if header := got.Header().Get("Content-Disposition"); err != nil || header != want {
 			t.Errorf("%s is sent as %q, %v", name, header, err)
 		}
@@ -40,7 +41,7 @@ func TestDownload_WarnsOfEmptyPart(t *testing.T) {
 		f := newFixture(t, "touch file")
 		f.setProvenance(0, model.Provenance{ListsParts: true, Parts: []model.Part{{Path: "vm", Share: btrfs.UUID{9}, Excluded: excluded}}})
 		got := httptest.NewRecorder()
-		err := control.ServeDownload(t.Context(), got, control.DownloadFile{Path: "photos", AllowMissing: !excluded}, f.Download)
+		err := control.ServeDownload(t.Context(), got, fileapi.DownloadFile{Path: "photos", AllowMissing: !excluded}, f.Download)
 		if err != nil || got.Header().Get("Btrmesh-Warning") != leftEmpty("vm") || strings.Count(got.Body.String(), leftEmpty("vm")) != 1 {
 			t.Errorf("excluded %v: the download has the headers %v or no single note, %v", excluded, got.Header(), err)
 		}

@@ -6,9 +6,11 @@ import (
 	"sync"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
-	"btrmesh/mesh/core/control"
 )
 
 // A question to all shares is answered for each subvolume by itself. A first round asks only the pools of this appliance,
@@ -20,7 +22,7 @@ const maxSharesAtOnce = 4
 // shareQuestion is put to each share.
 type shareQuestion struct {
 	// ask returns the entries for a history that has snapshots, and whether it has left out others.
-	ask func(context.Context, *history) (entries []control.FileEntry, hasMore bool, _ error)
+	ask func(context.Context, *history) (entries []fileapi.FileEntry, hasMore bool, _ error)
 	// newestFirst limits the snapshots of the first round, unless it is 0.
 	newestFirst int
 }
@@ -29,18 +31,18 @@ type shareQuestion struct {
 type survey struct {
 	shareQuestion
 	browser *Browser
-	answers chan control.FoundFiles
+	answers chan fileapi.FoundFiles
 
 	nearSlots, farSlots chan struct{}
 }
 
 // askShares calls send with each answer as it arrives, and at least once.
-func (b *Browser) askShares(ctx context.Context, shares []Share, q shareQuestion, send func(control.FoundFiles) error) error {
+func (b *Browser) askShares(ctx context.Context, shares []Share, q shareQuestion, send func(fileapi.FoundFiles) error) error {
 	if len(shares) == 0 {
-		return send(control.FoundFiles{Entries: []control.FileEntry{}})
+		return send(fileapi.FoundFiles{Entries: []fileapi.FileEntry{}})
 	}
 	s := survey{
-		shareQuestion: q, browser: b, answers: make(chan control.FoundFiles, 2*len(shares)),
+		shareQuestion: q, browser: b, answers: make(chan fileapi.FoundFiles, 2*len(shares)),
 		nearSlots: make(chan struct{}, maxSharesAtOnce), farSlots: make(chan struct{}, maxSharesAtOnce),
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -52,7 +54,7 @@ func (b *Browser) askShares(ctx context.Context, shares []Share, q shareQuestion
 		all.Go(func() { s.run(ctx, hurried, share) })
 	}
 	for pending := len(shares); pending > 0; {
-		var answer control.FoundFiles
+		var answer fileapi.FoundFiles
 		select {
 		case answer = <-s.answers:
 		case <-ctx.Done():
@@ -80,20 +82,20 @@ func (s *survey) run(ctx, hurried context.Context, share Share) {
 		answer, gaps = s.round(ctx, share, false)
 	}
 	for _, gap := range gaps {
-		control.NoteSilence(ctx, gap)
+		problem.NoteSilence(ctx, gap)
 	}
 	s.answers <- answer
 }
 
 // round asks a share, and also returns the gaps in the answer.
-func (s *survey) round(ctx context.Context, share Share, isFirst bool) (control.FoundFiles, []control.Silence) {
+func (s *survey) round(ctx context.Context, share Share, isFirst bool) (fileapi.FoundFiles, []problem.Silence) {
 	slots := s.farSlots
 	if isFirst {
 		slots = s.nearSlots
 	}
-	answer := control.FoundFiles{
-		Share: control.EscapePath(share.Name), Address: control.EscapePath(share.Addresses[0]), LiveDir: control.EscapePath(share.Dir),
-		Entries: []control.FileEntry{},
+	answer := fileapi.FoundFiles{
+		Share: shell.EscapePath(share.Name), Address: shell.EscapePath(share.Addresses[0]), LiveDir: shell.EscapePath(share.Dir),
+		Entries: []fileapi.FileEntry{},
 	}
 	select {
 	case slots <- struct{}{}:
@@ -101,7 +103,7 @@ func (s *survey) round(ctx context.Context, share Share, isFirst bool) (control.
 	case <-ctx.Done():
 		return answer, nil
 	}
-	ctx, gaps := control.WithSilences(ctx)
+	ctx, gaps := problem.WithSilences(ctx)
 	l := newLibrary(ctx, s.browser)
 	l.list = func(of Share) []listing {
 		locations := of.Locations(ctx)
@@ -121,7 +123,7 @@ func (s *survey) round(ctx context.Context, share Share, isFirst bool) (control.
 	if len(h.snapshots) > 0 {
 		entries, hasMore, err := s.ask(ctx, h)
 		if err != nil {
-			answer.Problem = control.AsError(err).Msg
+			answer.Problem = problem.AsError(err).Msg
 		}
 		answer.Entries = append(answer.Entries, entries...)
 		answer.More = hasMore

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 func TestWords_MatchInAnyOrder(t *testing.T) {
@@ -28,7 +29,7 @@ func TestWords_MatchInAnyOrder(t *testing.T) {
 	}
 }
 
-func pathsOf(found control.FoundFiles) (paths []string) {
+func pathsOf(found fileapi.FoundFiles) (paths []string) {
 	for _, e := range found.Entries {
 		paths = append(paths, e.Path+":"+string(e.Since))
 	}
@@ -54,9 +55,9 @@ func TestSearch_DoesNotWaitForAPlaceThatIsAway(t *testing.T) {
 		return []Location{{Appliance: "nas-a", Store: f.local}, {Appliance: "nas-b", Pool: "tank", Store: away, Remote: true}}
 	}
 	f.Shares = append(f.Shares, Share{Name: "photos@nas-a", IsRedundant: true})
-	ctx, silent := control.WithSilences(t.Context())
-	var answers []control.FoundFiles
-	err := f.Search(ctx, control.SearchFiles{Words: "tax 2025"}, func(found control.FoundFiles) error {
+	ctx, silent := problem.WithSilences(t.Context())
+	var answers []fileapi.FoundFiles
+	err := f.Search(ctx, fileapi.SearchFiles{Words: "tax 2025"}, func(found fileapi.FoundFiles) error {
 		if found.Partial {
 			close(away.released)
 		}
@@ -85,11 +86,11 @@ func TestRecentDeletions_ListsTheNewestFirst(t *testing.T) {
 	}{
 		{4, 0, "c:deleted b:deleted a:deleted", false},
 		{4, 2, "c:deleted b:deleted", true},
-		{2 + control.RecentDays, 0, "c:deleted b:deleted", false},
+		{2 + fileapi.RecentDays, 0, "c:deleted b:deleted", false},
 	} {
 		f.Now = december(c.day)
-		var got control.FoundFiles
-		err := f.RecentDeletions(t.Context(), control.ListDeletions{Limit: c.limit}, func(found control.FoundFiles) error {
+		var got fileapi.FoundFiles
+		err := f.RecentDeletions(t.Context(), fileapi.ListDeletions{Limit: c.limit}, func(found fileapi.FoundFiles) error {
 			got = found
 			return nil
 		})

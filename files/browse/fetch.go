@@ -12,8 +12,8 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 )
 
 // maxStubs limits the placeholders that a peer can report for one tree.
@@ -60,7 +60,7 @@ type fetched struct {
 
 // Skipped describes the damage that a restore left out.
 type Skipped struct {
-	Files []string // escaped as by control.EscapePath, and sorted
+	Files []string // escaped as by shell.EscapePath, and sorted
 	More  bool     // there is known damage that was not left out
 }
 
@@ -71,7 +71,7 @@ func (s Skipped) IsZero() bool { return len(s.Files) == 0 && !s.More }
 func (s Skipped) Paths() []string {
 	var paths []string
 	for _, file := range s.Files {
-		paths = append(paths, control.UnescapePath(file))
+		paths = append(paths, shell.UnescapePath(file))
 	}
 	return paths
 }
@@ -80,7 +80,7 @@ func (s Skipped) Paths() []string {
 func (s Skipped) Below(dir string) Skipped {
 	moved := Skipped{More: s.More}
 	for _, file := range s.Files {
-		moved.Files = append(moved.Files, path.Join(control.EscapePath(dir), file))
+		moved.Files = append(moved.Files, path.Join(shell.EscapePath(dir), file))
 	}
 	return moved
 }
@@ -129,7 +129,7 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 			result.Skipped = s.skipped(filter)
 			return result, nil
 		}
-		failure := control.EscapePath(fmt.Sprintf("the copy on %s failed: %v", source.holder, err))
+		failure := shell.EscapePath(fmt.Sprintf("the copy on %s failed: %v", source.holder, err))
 		failuresHere = append(failuresHere, failure)
 		result.failures = append(result.failures, failure)
 		damagedHere = damagedHere || errors.Is(err, errMarked) || errors.Is(err, filetree.ErrUnreadable)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // A location that was not searched is always reported. It makes an answer incomplete only if it may have a
@@ -148,13 +148,13 @@ func needNewestParts(parts []*part) {
 func (h *history) isIncomplete() bool { return len(h.library.hiding) > 0 }
 
 // explain adds the gaps to an error. It does not let the error claim that something is absent if it may be in one.
-func (h *history) explain(err error) *control.Error {
-	e := control.AsError(err)
-	claimsAbsence := e.Code == control.CodeFileNotFound || e.Code == control.CodeSnapshotNotFound
+func (h *history) explain(err error) *problem.Error {
+	e := problem.AsError(err)
+	claimsAbsence := e.Code == problem.CodeFileNotFound || e.Code == problem.CodeSnapshotNotFound
 	mayExist := h.isIncomplete() || len(h.library.excused) > 0
 	if claimsAbsence && mayExist {
 		missing := h.subject()
-		if e.Code == control.CodeSnapshotNotFound {
+		if e.Code == problem.CodeSnapshotNotFound {
 			missing = "the requested snapshot of " + missing
 		}
 		e = notEverywhere(missing)
@@ -166,12 +166,12 @@ func (h *history) explain(err error) *control.Error {
 }
 
 // notEverywhere replaces an error that would claim that something does not exist.
-func notEverywhere(missing string) *control.Error {
-	return control.Errorf(control.CodePeerUnreachable, "%s was not found, and not every place could be searched.", missing)
+func notEverywhere(missing string) *problem.Error {
+	return problem.Errorf(problem.CodePeerUnreachable, "%s was not found, and not every place could be searched.", missing)
 }
 
 // silences lists the places that were not searched for the path or for a subvolume below it.
-func (h *history) silences() []control.Silence {
+func (h *history) silences() []problem.Silence {
 	holders := slices.Clone(h.holders)
 	for _, address := range slices.Sorted(maps.Keys(h.library.shelves)) {
 		for _, l := range h.library.shelves[address].listings {
@@ -179,9 +179,9 @@ func (h *history) silences() []control.Silence {
 		}
 	}
 	holders = append(holders, slices.SortedFunc(maps.Keys(h.library.late), func(a, b *holder) int { return a.rank - b.rank })...)
-	var list []control.Silence
+	var list []problem.Silence
 	for _, at := range holders {
-		one := control.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap(), Incomplete: h.library.hiding[at.String()]}
+		one := problem.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap(), Incomplete: h.library.hiding[at.String()]}
 		if one.Reason != "" && !slices.Contains(list, one) {
 			list = append(list, one)
 		}

@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 // addOffline gives the share a location that cannot be searched.
@@ -21,24 +22,24 @@ func TestRestore_ReportsPlaceThatMayHaveNewerVersion(t *testing.T) {
 	upTo := func(snapshot byte) Extent { return Extent{Newest: []btrfs.UUID{{snapshot}}} }
 	for name, test := range map[string]struct {
 		known      Extent
-		req        control.RestoreFile
+		req        fileapi.RestoreFile
 		code, want string
 	}{
-		"nothing is known":        {code: control.CodeRestoreIncomplete, want: "2"},
-		"it has an unseen one":    {known: upTo(9), code: control.CodeRestoreIncomplete, want: "2"},
-		"it may have one between": {known: upTo(3), code: control.CodeRestoreIncomplete, want: "2"},
+		"nothing is known":        {code: problem.CodeRestoreIncomplete, want: "2"},
+		"it has an unseen one":    {known: upTo(9), code: problem.CodeRestoreIncomplete, want: "2"},
+		"it may have one between": {known: upTo(3), code: problem.CodeRestoreIncomplete, want: "2"},
 		"it has nothing newer":    {known: upTo(2), want: "2"},
 		"it has nothing":          {known: Extent{Empty: true}, want: "2"},
 		"it was sent a known one": {known: Extent{Newest: []btrfs.UUID{{1}}, Pending: btrfs.UUID{3}}, want: "2"},
 		"it was sent another": {
-			known: Extent{Newest: []btrfs.UUID{{1}}, Pending: btrfs.UUID{9}}, code: control.CodeRestoreIncomplete, want: "2",
+			known: Extent{Newest: []btrfs.UUID{{1}}, Pending: btrfs.UUID{9}}, code: problem.CodeRestoreIncomplete, want: "2",
 		},
-		"a named snapshot":        {req: control.RestoreFile{At: "20261201T120000Z"}, want: "1"},
-		"a time":                  {req: control.RestoreFile{At: "yesterday"}, code: control.CodePeerUnreachable},
-		"a time after its newest": {known: upTo(1), req: control.RestoreFile{At: "yesterday"}, want: "2"},
-		"an unknown name":         {req: control.RestoreFile{At: "20261201T130000Z"}, code: control.CodePeerUnreachable},
-		"a dry run":               {req: control.RestoreFile{Dry: control.Dry{DryRun: true}}, code: control.CodeRestoreIncomplete},
-		"over a live file":        {req: control.RestoreFile{Overwrite: true}, code: control.CodePeerUnreachable, want: "live"},
+		"a named snapshot":        {req: fileapi.RestoreFile{At: "20261201T120000Z"}, want: "1"},
+		"a time":                  {req: fileapi.RestoreFile{At: "yesterday"}, code: problem.CodePeerUnreachable},
+		"a time after its newest": {known: upTo(1), req: fileapi.RestoreFile{At: "yesterday"}, want: "2"},
+		"an unknown name":         {req: fileapi.RestoreFile{At: "20261201T130000Z"}, code: problem.CodePeerUnreachable},
+		"a dry run":               {req: fileapi.RestoreFile{DryRun: true}, code: problem.CodeRestoreIncomplete},
+		"over a live file":        {req: fileapi.RestoreFile{Overwrite: true}, code: problem.CodePeerUnreachable, want: "live"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, "echo 1 >file", "echo 2 >file", "true")
@@ -49,7 +50,7 @@ func TestRestore_ReportsPlaceThatMayHaveNewerVersion(t *testing.T) {
 			test.req.Path = "photos/file"
 			code := ""
 			if err := f.restore(t.Context(), test.req); err != nil {
-				code = control.AsError(err).Code
+				code = problem.AsError(err).Code
 			}
 			if got := f.shell(f.share, "test ! -e file || cat file"); code != test.code || got != test.want {
 				t.Errorf("restored %q with the error %q, want %q with %q", got, code, test.want, test.code)

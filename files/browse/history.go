@@ -15,13 +15,16 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 )
 
 // Browser answers the file requests of the API. It reports the locations that it could not search
-// with control.NoteSilence, and as facts of its errors.
+// with problem.NoteSilence, and as facts of its errors.
 type Browser struct {
 	Shares []Share
 	Pools  []string  // mount points
@@ -53,7 +56,7 @@ type Browser struct {
 
 	// Batch lists the restores to their original places that the caller performs in a row. A database and its journal
 	// may be two of them.
-	Batch []control.RestoreFile
+	Batch []fileapi.RestoreFile
 
 	isTrial bool // a restore only tests the bytes of one file
 }
@@ -111,7 +114,7 @@ func (h *holder) gap() string {
 	case h.Err != nil:
 		return fmt.Sprintf("pool %s was not searched: %s", h.Pool, strings.TrimSuffix(h.Err.Error(), "."))
 	case len(h.skipped) > 0:
-		count := control.Count(int64(len(h.skipped)), "snapshot")
+		count := quantity.Count(int64(len(h.skipped)), "snapshot")
 		return fmt.Sprintf("%s in pool %s could not be searched (%s)", count, h.Pool, h.skipped[0])
 	}
 	return ""
@@ -192,7 +195,7 @@ func (h *history) gaps() []string {
 
 func (h *history) noteGaps(ctx context.Context) {
 	for _, one := range h.silences() {
-		control.NoteSilence(ctx, one)
+		problem.NoteSilence(ctx, one)
 	}
 }
 
@@ -226,15 +229,15 @@ func (h *history) choose(text string) (*snapshot, error) {
 		if s := h.byOrigin[part.Snapshot.Origin]; s != nil {
 			return s, nil
 		}
-		return nil, control.Errorf(control.CodePartMissing, "no copy was found of the nested subvolume %s in snapshot %s.",
-			control.EscapePath(part.Path), text)
+		return nil, problem.Errorf(problem.CodePartMissing, "no copy was found of the nested subvolume %s in snapshot %s.",
+			shell.EscapePath(part.Path), text)
 	}
 	if s := h.named(text); s != nil {
 		return s, nil
 	}
 	limit, err := parse.Moment(text, h.browser.Now)
 	if err != nil {
-		return nil, control.Usage("cannot read the time %q: %v.", text, err)
+		return nil, problem.Usage("cannot read the time %q: %v.", text, err)
 	}
 	if len(h.snapshots) == 0 {
 		return nil, h.notFound()
@@ -276,7 +279,7 @@ func (h *history) named(name string) *snapshot {
 }
 
 // subject returns the requested path as SHARE/PATH, for messages.
-func (h *history) subject() string { return control.EscapePath(path.Join(h.share.Name, h.path)) }
+func (h *history) subject() string { return shell.EscapePath(path.Join(h.share.Name, h.path)) }
 
 func (h *history) notFound() error {
 	h.needAll()
@@ -287,8 +290,8 @@ func (h *history) notFound() error {
 }
 
 // Snapshots lists the snapshots of a share in all locations, newest first.
-func (b *Browser) Snapshots(ctx context.Context, req control.FileRequest) ([]control.FileSnapshot, error) {
-	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []control.FileSnapshot, _ error) {
+func (b *Browser) Snapshots(ctx context.Context, req fileapi.FileRequest) ([]fileapi.FileSnapshot, error) {
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []fileapi.FileSnapshot, _ error) {
 		h.needAll()
 		for _, s := range h.snapshots {
 			list = append(list, s.describe())

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // The copies of one snapshot can differ, because a vault may leave files out. The record of the snapshot is that of its best
@@ -45,7 +45,7 @@ func (h *history) patternIn(s *snapshot) (pattern string, at *holder) {
 
 // explainAbsence adds to the error for a path that some snapshots lack, if a filter may be the reason. elsewhere has the
 // sightings of the path in other snapshots.
-func (h *history) explainAbsence(e *control.Error, lacking []*snapshot, elsewhere []sighting) *control.Error {
+func (h *history) explainAbsence(e *problem.Error, lacking []*snapshot, elsewhere []sighting) *problem.Error {
 	reason := h.reasonForAbsence(lacking)
 	if reason == "" {
 		return e

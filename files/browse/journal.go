@@ -10,7 +10,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // journalSuffixes turn the name of a database into those of the files that SQLite or DuckDB apply when they open it.
@@ -94,8 +95,8 @@ func (f *refilling) checkJournalsOf(ctx context.Context, name string, t tree, de
 			return err
 		}
 		if differs {
-			return control.Errorf(control.CodeFileExists, "%s was left out, because the newer journal %s would corrupt it; move that away first.",
-				control.EscapePath(name), control.EscapePath(path.Base(journal))).
+			return problem.Errorf(problem.CodeFileExists, "%s was left out, because the newer journal %s would corrupt it; move that away first.",
+				shell.EscapePath(name), shell.EscapePath(path.Base(journal))).
 				Hint(restoreBesideHint(t.history.subject(), t.root.snapshot.name, dest.name))
 		}
 	}
@@ -144,8 +145,8 @@ func (f *refilling) statDestination(ctx context.Context, rel string, digest bool
 		return Match{}, err
 	}
 	if found[0].Problem != "" {
-		return Match{}, control.Errorf(control.CodeFileUnreadable, "%s cannot be read, so the file that belongs to it was not restored: %s.",
-			control.EscapePath(rel), control.EscapePath(found[0].Problem))
+		return Match{}, problem.Errorf(problem.CodeFileUnreadable, "%s cannot be read, so the file that belongs to it was not restored: %s.",
+			shell.EscapePath(rel), shell.EscapePath(found[0].Problem))
 	}
 	return found[0], nil
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
-	"btrmesh/mesh/core/control"
 )
 
 // A request may run within stall.Attempt, where a slow location fails with stall.ErrLate. That is a gap like any other,
@@ -84,9 +84,9 @@ func (l *library) needLate() {
 // isAboutRequest reports whether err is a refusal that no further location would change.
 func isAboutRequest(err error) bool {
 	codes := []string{
-		control.CodeFileExists, control.CodeFileUnchanged, control.CodeJournalMismatch, control.CodeBadDestination, control.CodeUsage,
+		problem.CodeFileExists, problem.CodeFileUnchanged, problem.CodeJournalMismatch, problem.CodeBadDestination, problem.CodeUsage,
 	}
-	return slices.Contains(codes, control.AsError(err).Code)
+	return slices.Contains(codes, problem.AsError(err).Code)
 }
 
 // noteLate remembers a late holder, unless it adds nothing. The restore of a folder makes holders for each entry.

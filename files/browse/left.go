@@ -7,7 +7,7 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 )
 
 // noteLeft records the paths that an overwrite has kept in one subvolume. at is its place in the outer share.
@@ -15,7 +15,7 @@ func (r *restoring) noteLeft(at string, left []string) {
 	for _, inner := range left {
 		name := path.Join(at, inner)
 		leadsToPart := slices.ContainsFunc(r.parts, func(p *part) bool { return nesting.Contains(name, p.Path) })
-		if leadsToPart || r.stubs[name] || slices.Contains(r.skipped.Files, control.EscapePath(name)) {
+		if leadsToPart || r.stubs[name] || slices.Contains(r.skipped.Files, shell.EscapePath(name)) {
 			continue // the snapshot has it
 		}
 		rel, _ := filetree.Rel(r.history.path, name)
@@ -25,10 +25,10 @@ func (r *restoring) noteLeft(at string, left []string) {
 
 // reportLeft adds those paths to the result.
 func (r *restoring) reportLeft() {
-	dir := control.UnescapePath(r.dest.name)
+	dir := shell.UnescapePath(r.dest.name)
 	for _, rel := range slices.Sorted(maps.Keys(r.left)) {
 		if len(r.status.Left) < maxNamedPaths {
-			r.status.Left = append(r.status.Left, control.EscapePath(rel))
+			r.status.Left = append(r.status.Left, shell.EscapePath(rel))
 		}
 	}
 	r.status.LeftPaths = int64(len(r.left))
@@ -37,4 +37,4 @@ func (r *restoring) reportLeft() {
 }
 
 // isPlainName reports whether the path needs no escapes, which a rollback does not accept.
-func (d destination) isPlainName() bool { return d.name == control.UnescapePath(d.name) }
+func (d destination) isPlainName() bool { return d.name == shell.UnescapePath(d.name) }

@@ -6,35 +6,36 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // List returns one page of a directory. For another type of file, it lists that file.
-func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.FileList, error) {
+func (b *Browser) List(ctx context.Context, req fileapi.ListFiles) (fileapi.FileList, error) {
 	limit, err := pageSize(req.Limit)
 	if err != nil {
-		return control.FileList{}, err
+		return fileapi.FileList{}, err
 	}
 	if req.Moves && (!req.Deleted || !req.Recursive) {
-		return control.FileList{}, control.Usage("moves needs deleted and recursive.")
+		return fileapi.FileList{}, problem.Usage("moves needs deleted and recursive.")
 	}
-	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (fileapi.FileList, error) {
 		dir, err := h.locateOne(ctx, req.At)
 		if err != nil {
-			return control.FileList{}, err
+			return fileapi.FileList{}, err
 		}
 		snapshots, at := []*snapshot{dir.snapshot}, new(dir.snapshot.describe())
 		if req.Deleted && req.At == "" {
 			snapshots, at = h.snapshots, nil
 		}
-		children := filetree.Range{Dir: h.path, After: control.UnescapePath(req.After)}
+		children := filetree.Range{Dir: h.path, After: shell.UnescapePath(req.After)}
 		deleted := deletedQuery{Range: children, limit: limit + 1, findsMoves: req.Moves}
 		deleted.Recursive = req.Recursive
 		var found []sighting
 		switch {
 		case req.Deleted && !dir.Entry.IsDir():
-			err = control.Usage("%s is not a directory.", h.subject())
+			err = problem.Usage("%s is not a directory.", h.subject())
 		case req.Deleted && req.Recursive:
 			found, err = h.deletedBelow(ctx, snapshots, at == nil, deleted)
 		case req.Deleted:
@@ -63,29 +64,29 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 }
 
 // Find returns one page of the paths that match a pattern in any snapshot.
-func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.FileList, error) {
+func (b *Browser) Find(ctx context.Context, req fileapi.FindFiles) (fileapi.FileList, error) {
 	limit, err := pageSize(req.Limit)
 	if err != nil {
-		return control.FileList{}, err
+		return fileapi.FileList{}, err
 	}
 	if req.Pattern == "" {
-		return control.FileList{}, control.Usage("a pattern is required.")
+		return fileapi.FileList{}, problem.Usage("a pattern is required.")
 	}
 	words, err := parseWords(req.Pattern)
 	if err != nil && req.Words {
-		return control.FileList{}, err
+		return fileapi.FileList{}, err
 	}
-	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (fileapi.FileList, error) {
 		if err := h.checkExists(ctx); err != nil {
-			return control.FileList{}, h.suggestNamesake(ctx, err, "", func(subject string) string {
+			return fileapi.FileList{}, h.suggestNamesake(ctx, err, "", func(subject string) string {
 				return shell.Command("sudo btrmesh file find %s %s", subject, req.Pattern)
 			})
 		}
-		q := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}, Limit: limit + 1}
+		q := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true, After: shell.UnescapePath(req.After)}, Limit: limit + 1}
 		if req.Words {
 			q.Words = words.below(h.share.Path)
 		} else {
-			q.Pattern = control.UnescapePath(req.Pattern)
+			q.Pattern = shell.UnescapePath(req.Pattern)
 		}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err == nil {
@@ -101,10 +102,10 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 }
 
 // page describes the first limit sightings.
-func (h *history) page(found []sighting, limit int, at *control.FileSnapshot) control.FileList {
-	list := control.FileList{
-		Share: control.EscapePath(h.share.Name), Path: control.EscapePath(h.path), LiveDir: control.EscapePath(h.share.Dir),
-		At: at, Entries: []control.FileEntry{},
+func (h *history) page(found []sighting, limit int, at *fileapi.FileSnapshot) fileapi.FileList {
+	list := fileapi.FileList{
+		Share: shell.EscapePath(h.share.Name), Path: shell.EscapePath(h.path), LiveDir: shell.EscapePath(h.share.Dir),
+		At: at, Entries: []fileapi.FileEntry{},
 	}
 	for _, s := range found[:min(len(found), limit)] {
 		list.Entries = append(list.Entries, s.describe())

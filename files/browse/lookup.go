@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/fail"
 )
 
 // sighting is a path in one copy of a snapshot.

@@ -4,7 +4,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 )
 
 // describeLosses returns one warning for all that a destination could not store, or "".
@@ -12,7 +13,7 @@ func describeLosses(lost filetree.Losses) string {
 	var list []string
 	add := func(count int64, before, noun, after string) {
 		if count > 0 {
-			list = append(list, before+control.Count(count, noun)+after)
+			list = append(list, before+quantity.Count(count, noun)+after)
 		}
 	}
 	add(lost.Owners, "the owner of ", "file", "")
@@ -29,7 +30,7 @@ func describeLosses(lost filetree.Losses) string {
 }
 
 func examples(paths filetree.Paths) string {
-	text := control.EscapePath(strings.Join(paths.First, ", "))
+	text := shell.EscapePath(strings.Join(paths.First, ", "))
 	if paths.Count > int64(len(paths.First)) {
 		text += ", ..."
 	}

@@ -12,8 +12,11 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 )
 
 // maxNamedPaths limits the paths that the result of a restore lists.
@@ -30,7 +33,7 @@ var (
 // so repeating an interrupted restore completes it.
 type refilling struct {
 	*restoring // of the directory itself, which is never run
-	req        control.RestoreFile
+	req        fileapi.RestoreFile
 	spelling   *spelling // of the destination
 
 	save func() error // keeps the state before the first change
@@ -50,7 +53,7 @@ type refilling struct {
 
 // restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
 // given, those of all snapshots that no rollback has rejected.
-func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile) error {
+func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile) error {
 	dir, err := r.dest.OpenDir()
 	if err != nil {
 		return err
@@ -111,7 +114,7 @@ func (f *refilling) filter(h *history, snapshots []*snapshot, rejected bool) []*
 
 func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error {
 	if p.State == nesting.Missing && !p.Tentative && slices.Contains(f.parts, p) {
-		f.warn("no copy was found of the nested subvolume " + control.EscapePath(p.Path))
+		f.warn("no copy was found of the nested subvolume " + shell.EscapePath(p.Path))
 	}
 	own := f.filter(p.history, p.history.currentSince(f.status.SinceAt, p.own), rejected)
 	if len(own) == 0 {
@@ -122,7 +125,7 @@ func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error
 	}
 	roots := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(own[0]))
 	if len(roots) == 0 {
-		f.failures = append(f.failures, "no copy of the nested subvolume "+control.EscapePath(p.Path)+" can be read.")
+		f.failures = append(f.failures, "no copy of the nested subvolume "+shell.EscapePath(p.Path)+" can be read.")
 		return nil
 	}
 	if err := f.refillParentsOf(p); err != nil {
@@ -186,7 +189,7 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 	defer dest.Close()
 	switch {
 	case dest.Exists && seen.Entry.IsDir() && !dest.IsDir:
-		f.warn(control.EscapePath(rel) + " is no longer a directory, so its former contents were not restored")
+		f.warn(shell.EscapePath(rel) + " is no longer a directory, so its former contents were not restored")
 		return nil
 	case dest.Exists, f.passed[name] != nil, f.skipsAsMoved(name):
 		return nil
@@ -218,7 +221,7 @@ func (f *refilling) wasGoneBefore(ctx context.Context, h *history, seen sighting
 func (f *refilling) refill(ctx context.Context, h *history, name string, seen sighting, dest *filetree.Destination) error {
 	rel, _ := filetree.Rel(f.history.path, name)
 	stored := f.spelling.stored(rel)
-	entry := destination{Destination: dest, name: path.Join(f.dest.name, control.EscapePath(stored))}
+	entry := destination{Destination: dest, name: path.Join(f.dest.name, shell.EscapePath(stored))}
 	err := f.restoreEntry(ctx, name, seen, entry)
 	switch {
 	case errors.Is(err, fs.ErrExist): // someone has just created it
@@ -243,16 +246,16 @@ func (f *refilling) refill(ctx context.Context, h *history, name string, seen si
 		return f.visit(ctx, h, name, seen)
 	case errors.Is(err, filetree.ErrCannotStore):
 		f.passed[name] = seen.snapshot
-		f.failures = append(f.failures, control.EscapePath(rel)+": "+filetree.ErrCannotStore.Error()+".")
+		f.failures = append(f.failures, shell.EscapePath(rel)+": "+filetree.ErrCannotStore.Error()+".")
 		return nil
 	case isAboutOneEntry(err):
 		f.passed[name] = seen.snapshot
-		failure := control.AsError(err)
+		failure := problem.AsError(err)
 		f.failures = append(f.failures, failure.Msg)
-		if failure.Code == control.CodeFileExists && len(f.hints) < maxNamedPaths {
+		if failure.Code == problem.CodeFileExists && len(f.hints) < maxNamedPaths {
 			f.hints = append(f.hints, failure.Hints...)
 		}
-		f.hasDamage = f.hasDamage || failure.Code == control.CodeFileUnreadable || failure.Code == control.CodeSnapshotDamaged
+		f.hasDamage = f.hasDamage || failure.Code == problem.CodeFileUnreadable || failure.Code == problem.CodeSnapshotDamaged
 		return nil
 	case err != nil:
 		return entry.explain(err)
@@ -266,10 +269,10 @@ func (f *refilling) refill(ctx context.Context, h *history, name string, seen si
 
 // isAboutOneEntry reports whether other entries may still be restored after err.
 func isAboutOneEntry(err error) bool {
-	e, ok := errors.AsType[*control.Error](err)
+	e, ok := errors.AsType[*problem.Error](err)
 	return ok && slices.Contains([]string{
-		control.CodeFileUnreadable, control.CodeSnapshotDamaged, control.CodePartMissing, control.CodeFileNotFound,
-		control.CodeSnapshotNotFound, control.CodeFileExists,
+		problem.CodeFileUnreadable, problem.CodeSnapshotDamaged, problem.CodePartMissing, problem.CodeFileNotFound,
+		problem.CodeSnapshotNotFound, problem.CodeFileExists,
 	}, e.Code)
 }
 
@@ -278,11 +281,11 @@ func (f *refilling) noteRestored(name, rel string, seen *snapshot, gone time.Tim
 		f.passed[name] = seen
 	}
 	if f.req.At == "" { // otherwise later snapshots may have it too
-		f.deletions.add(control.EscapePath(rel), seen, gone)
+		f.deletions.add(shell.EscapePath(rel), seen, gone)
 	}
 	f.status.MissingPaths++
 	if len(f.status.Missing) < maxNamedPaths {
-		f.status.Missing = append(f.status.Missing, control.EscapePath(rel))
+		f.status.Missing = append(f.status.Missing, shell.EscapePath(rel))
 	}
 }
 
@@ -328,7 +331,7 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 		tree: t, browser: f.browser, accept: f.accept, dest: dest, stubs: map[string]bool{}, finished: f.finished,
 		reported: f.reported, room: f.room,
 	}
-	one.send = func(progress control.FileRestore) error {
+	one.send = func(progress fileapi.FileRestore) error {
 		if time.Since(f.reported) < progressInterval {
 			return nil
 		}
@@ -352,7 +355,7 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 
 func (f *refilling) warnLeftOut(paths filetree.Paths, noun, reason string) {
 	if paths.Count > 0 {
-		f.warn("left out " + control.Count(paths.Count, noun) + " " + reason + ": " + examples(paths))
+		f.warn("left out " + quantity.Count(paths.Count, noun) + " " + reason + ": " + examples(paths))
 	}
 }
 
@@ -368,8 +371,8 @@ func (f *refilling) finish() error {
 	if len(f.failures) == 0 {
 		return nil
 	}
-	e := control.Errorf(control.CodeRestoreIncomplete, "%d of %s in %s cannot be restored.", len(f.failures),
-		control.Count(f.status.MissingPaths+int64(len(f.failures)), "missing path"), f.dest.name)
+	e := problem.Errorf(problem.CodeRestoreIncomplete, "%d of %s in %s cannot be restored.", len(f.failures),
+		quantity.Count(f.status.MissingPaths+int64(len(f.failures)), "missing path"), f.dest.name)
 	for _, failure := range f.failures[:min(len(f.failures), maxNamedPaths)] {
 		e = e.Fact("%s", failure)
 	}

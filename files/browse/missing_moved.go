@@ -6,7 +6,8 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/shell"
 )
 
 // noteMoves names the missing entries of some snapshots of h that have only moved, and prepares to leave them out if that is
@@ -42,7 +43,7 @@ func (f *refilling) noteMove(from, to string) {
 	if len(f.status.Moved) < maxNamedPaths {
 		rel, _ := filetree.Rel(f.history.path, from)
 		absolute := path.Join(f.history.share.Dir, to)
-		f.status.Moved = append(f.status.Moved, control.MovedPath{Path: control.EscapePath(rel), MovedTo: control.EscapePath(absolute)})
+		f.status.Moved = append(f.status.Moved, fileapi.MovedPath{Path: shell.EscapePath(rel), MovedTo: shell.EscapePath(absolute)})
 	}
 }
 

@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 const listFiles = `for f in $(find . -type f | sort); do echo "$f=$(cat "$f")"; done`
@@ -22,7 +23,7 @@ func TestRestore_MissingKeepsLiveFiles(t *testing.T) {
 			"mkdir -p d/sub; echo 2 | tee d/a d/edited d/sub/x",
 			"mkdir d; echo 3 >d/edited")
 		f.shell(f.share, "mkdir d; echo mine | tee d/edited d/new")
-		req := control.RestoreFile{Path: "photos/d", At: at, Missing: true, Dry: control.Dry{DryRun: true}}
+		req := fileapi.RestoreFile{Path: "photos/d", At: at, Missing: true, DryRun: true}
 		before := f.state()
 		if err := f.restore(t.Context(), req); err != nil || f.state() != before {
 			t.Fatalf("at %q: the dry run changed files or failed: %v", at, err)
@@ -42,8 +43,8 @@ func TestRestore_MissingKeepsLiveFiles(t *testing.T) {
 func TestRestore_MissingDoesNotFollowLinks(t *testing.T) {
 	f := newFixture(t, "mkdir linked filed; echo old | tee linked/planted filed/inner gone")
 	f.shell(f.share, `ln -s "$OUTSIDE" linked; echo mine >filed`)
-	var result control.FileRestore
-	err := f.Restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true}, func(r control.FileRestore) error {
+	var result fileapi.FileRestore
+	err := f.Restore(t.Context(), fileapi.RestoreFile{Path: "photos", Missing: true}, func(r fileapi.FileRestore) error {
 		result = r
 		return nil
 	})
@@ -58,8 +59,8 @@ func TestRestore_MissingDoesNotFollowLinks(t *testing.T) {
 func TestRestore_MissingReportsUnsearchedPlace(t *testing.T) {
 	f := newFixture(t, "echo 1 >gone")
 	f.addOffline(Extent{})
-	err := f.restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true})
-	if got := f.shell(f.share, listFiles); err == nil || control.AsError(err).Code != control.CodeRestoreIncomplete || got != "./gone=1" {
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos", Missing: true})
+	if got := f.shell(f.share, listFiles); err == nil || problem.AsError(err).Code != problem.CodeRestoreIncomplete || got != "./gone=1" {
 		t.Errorf("files: %s; error: %v", got, err)
 	}
 }
@@ -68,7 +69,7 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 	const damage = "echo bad >file; touch -d @1000 file"
 	f := newFixture(t, "echo good >file", damage, damage)
 	f.shell(f.share, damage+"; chmod --reference "+f.dirs[f.local.snapshots[2].Origin]+" .")
-	for _, req := range []control.RestoreFile{
+	for _, req := range []fileapi.RestoreFile{
 		{Path: "photos/file", Missing: true, Overwrite: true},
 		{Path: "photos/file", Missing: true},
 		{Path: "photos", Missing: true, Overwrite: true},
@@ -77,12 +78,12 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 		if err == nil {
 			t.Fatalf("%+v succeeded", req)
 		}
-		if e := control.AsError(err); e.Code != control.CodeFileUnchanged || !strings.Contains(e.Hints[0], "--at 20261201T120000Z --to") {
+		if e := problem.AsError(err); e.Code != problem.CodeFileUnchanged || !strings.Contains(e.Hints[0], "--at 20261201T120000Z --to") {
 			t.Errorf("%+v: %s", req, e.Text())
 		}
 	}
 	f.shell(f.share, "echo new >file; touch -d @1000 file") // the same size and time
-	if err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", Overwrite: true}); err != nil || f.shell(f.share, "cat file") != "bad" {
+	if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/file", Overwrite: true}); err != nil || f.shell(f.share, "cat file") != "bad" {
 		t.Errorf("a file with other content was not restored: %v", err)
 	}
 }
@@ -90,7 +91,7 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 func TestRestore_PlainOverwriteCanBeRepeated(t *testing.T) {
 	f := newFixture(t, "echo old >file", "echo newest >file")
 	for range 2 {
-		err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", Overwrite: true})
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/file", Overwrite: true})
 		if got := f.shell(f.share, "cat file"); err != nil || got != "newest" {
 			t.Errorf("restored %q, %v", got, err)
 		}
@@ -100,7 +101,7 @@ func TestRestore_PlainOverwriteCanBeRepeated(t *testing.T) {
 func TestRestore_UndoableOverwriteNeedsSavedState(t *testing.T) {
 	f := newFixture(t, "echo old >file")
 	f.shell(f.share, "echo mine >file")
-	req := control.RestoreFile{Path: "photos/file", Overwrite: true, Undoable: true}
+	req := fileapi.RestoreFile{Path: "photos/file", Overwrite: true, Undoable: true}
 	if err := f.restore(t.Context(), req); err == nil || f.shell(f.share, "cat file") != "mine" {
 		t.Fatalf("the file was overwritten without a way back: %v", err)
 	}
@@ -118,8 +119,8 @@ func TestRestore_UndoableOverwriteNeedsSavedState(t *testing.T) {
 func TestRestore_ExistingFolderHintsAtMissingFiles(t *testing.T) {
 	f := newFixture(t, "mkdir 'a b'")
 	f.shell(f.share, "mkdir 'a b'")
-	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/a b"})
-	if err == nil || !strings.HasPrefix(control.AsError(err).Hints[0], "sudo btrmesh restore 'photos/a b'") {
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/a b"})
+	if err == nil || !strings.HasPrefix(problem.AsError(err).Hints[0], "sudo btrmesh restore 'photos/a b'") {
 		t.Errorf("error: %+v", err)
 	}
 }
@@ -128,16 +129,16 @@ func TestRestore_UsesUnfinishedSnapshotOnlyByName(t *testing.T) {
 	f := newFixture(t, "echo whole >file", "echo mixed | tee file stray")
 	f.setProvenance(1, model.Provenance{Unfinished: true})
 	for at, want := range map[string]string{"": "whole", "latest": "whole", "2026-12-03": "whole", "20261202T120000Z": "mixed"} {
-		err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", At: at})
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/file", At: at})
 		if got := f.shell(f.share, "cat file; rm file"); err != nil || got != want {
 			t.Errorf("at %q: restored %q, %v", at, got, err)
 		}
 	}
-	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/stray"})
-	if err == nil || !strings.Contains(control.AsError(err).Text(), "--at 20261202T120000Z") {
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/stray"})
+	if err == nil || !strings.Contains(problem.AsError(err).Text(), "--at 20261202T120000Z") {
 		t.Errorf("a file that only the unfinished snapshot has: %v", err)
 	}
-	err = f.restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true})
+	err = f.restore(t.Context(), fileapi.RestoreFile{Path: "photos", Missing: true})
 	if got := f.shell(f.share, "ls; cat file"); err != nil || got != "file whole" {
 		t.Errorf("the missing files are %q, %v", got, err)
 	}

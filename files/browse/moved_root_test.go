@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
 )
 
 const movedFiles = `mkdir -p album/day2 album/empty inbox kept; cd album; for n in a b day2/c; do head -c 9000 /dev/urandom >$n; done
@@ -19,7 +19,7 @@ const movedFiles = `mkdir -p album/day2 album/empty inbox kept; cd album; for n 
 func (l *scopeLab) fatesIn(limit int) string {
 	l.t.Helper()
 	var fates []string
-	req := control.ListFiles{Path: "photos", Deleted: true, Recursive: true, Moves: true, Limit: limit}
+	req := fileapi.ListFiles{Path: "photos", Deleted: true, Recursive: true, Moves: true, Limit: limit}
 	for isFirst := true; isFirst || req.After != ""; isFirst = false {
 		list, err := l.List(l.t.Context(), req)
 		l.must(err)
@@ -107,7 +107,7 @@ func (l *scopeLab) wantNoContentLost() {
 		}
 	}
 	before := l.fatesIn(0)
-	l.mustRestore(control.RestoreFile{Path: "photos", Missing: true, SkipMoved: true})
+	l.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, SkipMoved: true})
 	present := l.shell(l.share, sums)
 	for name, sum := range wanted {
 		if !strings.Contains(present, sum) {
@@ -127,8 +127,8 @@ func TestRestore_SinceNamesMovedFilesAndRestoresThem(t *testing.T) {
 	l.shell(l.share, movedFiles)
 	l.replicate(l.source)
 	l.shell(l.share, "mv inbox/y kept; rm inbox/x")
-	result := l.mustRestore(control.RestoreFile{Path: "photos/inbox", Missing: true, Since: "latest"})
-	want := []control.MovedPath{{Path: "y", MovedTo: l.share + "/kept/y"}}
+	result := l.mustRestore(fileapi.RestoreFile{Path: "photos/inbox", Missing: true, Since: "latest"})
+	want := []fileapi.MovedPath{{Path: "y", MovedTo: l.share + "/kept/y"}}
 	if !slices.Equal(result.Moved, want) || result.SkippedMoved || !slices.Equal(result.Missing, []string{"x", "y"}) {
 		t.Errorf("result: %+v", result)
 	}
@@ -161,7 +161,7 @@ func TestBrowser_WorksWithAnOlderMember(t *testing.T) {
 	if got, want := l.fatesIn(0), "album>Italy inbox/y"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	list, err := l.Find(t.Context(), control.FindFiles{Path: "photos", Pattern: "y inbox", Words: true, Limit: 1})
+	list, err := l.Find(t.Context(), fileapi.FindFiles{Path: "photos", Pattern: "y inbox", Words: true, Limit: 1})
 	if err != nil || len(list.Entries) != 1 || list.Entries[0].Path != "inbox/y" || list.Next != "" {
 		t.Errorf("found %+v, %v", list, err)
 	}

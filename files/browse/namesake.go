@@ -5,15 +5,16 @@ import (
 	"os"
 	"path"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // inNamesake returns the requested path in another share of the same name, if a snapshot of that share has it at the
 // given time. It returns "" otherwise. A share that is moved to another pool by hand leaves its history with such a share.
 func (h *history) inNamesake(ctx context.Context, at string) string {
 	for _, address := range h.share.Namesakes {
-		subject := control.EscapePath(path.Join(address, h.path))
+		subject := shell.EscapePath(path.Join(address, h.path))
 		places, err := h.browser.resolve(subject, "")
 		if err != nil {
 			continue // a hint with this path would fail too
@@ -30,8 +31,8 @@ func (h *history) inNamesake(ctx context.Context, at string) string {
 // suggestNamesake returns err. If that reports a missing path or snapshot which a share of the same name has, its hint
 // becomes the command for the path there.
 func (h *history) suggestNamesake(ctx context.Context, err error, at string, command func(subject string) string) error {
-	e := control.AsError(err)
-	if e.Code != control.CodeFileNotFound && e.Code != control.CodeSnapshotNotFound {
+	e := problem.AsError(err)
+	if e.Code != problem.CodeFileNotFound && e.Code != problem.CodeSnapshotNotFound {
 		return err
 	}
 	subject := h.inNamesake(ctx, at)
@@ -43,7 +44,7 @@ func (h *history) suggestNamesake(ctx context.Context, err error, at string, com
 }
 
 // restoreCommandFor returns the command that restores subject to the destination of req.
-func (h *history) restoreCommandFor(subject string, req control.RestoreFile) string {
+func (h *history) restoreCommandFor(subject string, req fileapi.RestoreFile) string {
 	command := shell.Command("sudo btrmesh restore %s", subject)
 	if req.At != "" {
 		command += shell.Command(" --at %s", req.At)
@@ -54,7 +55,7 @@ func (h *history) restoreCommandFor(subject string, req control.RestoreFile) str
 		if _, err := os.Lstat(path.Dir(name)); err != nil { // --to creates no parent directories
 			name = h.share.Dir + "/"
 		}
-		to = control.EscapePath(name)
+		to = shell.EscapePath(name)
 	}
 	if to != "" {
 		command += shell.Command(" --to %s", to)

@@ -14,8 +14,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // part is a nested subvolume below the requested path. Its Path is relative to the outer share.
@@ -78,7 +78,7 @@ func (p *part) use(origin btrfs.UUID, age int) {
 
 // omission is the warning for a part without a snapshot of the requested time.
 func (p *part) omission() string {
-	return "the nested subvolume " + control.EscapePath(p.Path) + " is left out, because it has no snapshot of the same time"
+	return "the nested subvolume " + shell.EscapePath(p.Path) + " is left out, because it has no snapshot of the same time"
 }
 
 // hasEntryFor reports whether the live share has anything at the path of a part.
@@ -111,23 +111,23 @@ func (h *history) hasSubvolumeAt(name string) bool {
 
 // becameDirectory is the warning for a deleted subvolume whose files were restored in its place.
 func (h *history) becameDirectory(p *part) string {
-	return "the nested subvolume " + control.EscapePath(p.Path) + " came back as a plain directory, which is copied with its share. " +
+	return "the nested subvolume " + shell.EscapePath(p.Path) + " came back as a plain directory, which is copied with its share. " +
 		shell.Command("To end its own tasks, run: sudo btrmesh task archive %s", path.Join(h.share.Path, p.Path))
 }
 
 // leftEmpty is the warning for a nested subvolume that becomes an empty directory.
 func leftEmpty(name string) string {
-	return "the nested subvolume " + control.EscapePath(name) + " is left empty, because no copy of it was found"
+	return "the nested subvolume " + shell.EscapePath(name) + " is left empty, because no copy of it was found"
 }
 
 // warnings says how the snapshot of a part that was found differs from the expected one.
 func (p *part) warnings() []string {
 	var list []string
 	if !p.Exact {
-		list = append(list, control.EscapePath(p.Path)+" is from snapshot "+p.Snapshot.Name)
+		list = append(list, shell.EscapePath(p.Path)+" is from snapshot "+p.Snapshot.Name)
 	}
 	if p.Passed != "" {
-		list = append(list, control.EscapePath(p.Path)+": "+passedOver(p.Passed))
+		list = append(list, shell.EscapePath(p.Path)+": "+passedOver(p.Passed))
 	}
 	return list
 }
@@ -138,7 +138,7 @@ func (s selection) reportsStubs(holders []*holder) bool {
 }
 
 func (h *history) noteOmission(ctx context.Context, reason string) {
-	control.NoteSilence(ctx, control.Silence{Appliance: h.holders[0].Appliance, Pool: h.holders[0].Pool, Reason: reason})
+	problem.NoteSilence(ctx, problem.Silence{Appliance: h.holders[0].Appliance, Pool: h.holders[0].Pool, Reason: reason})
 }
 
 // withParts merges the matches in nested subvolumes into those that were found in the share itself. Where

@@ -5,7 +5,7 @@ package browse
 import (
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
 )
 
 func TestRestore_FindsAShareThatIsMountedInAnother(t *testing.T) {
@@ -18,7 +18,7 @@ func TestRestore_FindsAShareThatIsMountedInAnother(t *testing.T) {
 			system := f.dir + "/tank/system"
 			f.Shares = append(f.Shares, Share{Name: "system", Dir: system, Addresses: []string{"system", system}, Locations: f.Shares[0].Locations})
 
-			f.mustRestore(control.RestoreFile{Path: f.dir + "/" + outer + "/home/a"})
+			f.mustRestore(fileapi.RestoreFile{Path: f.dir + "/" + outer + "/home/a"})
 			if got := f.shell(f.share, listFiles); got != "./a=1" {
 				t.Errorf("the share has %q, want ./a=1", got)
 			}

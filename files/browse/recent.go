@@ -9,34 +9,35 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 )
 
 // newestDeletions is the number of snapshots whose deletions are sent ahead of the others.
 const newestDeletions = 2
 
 // RecentDeletions lists the paths that went missing from any share in the last control.RecentDays.
-func (b *Browser) RecentDeletions(ctx context.Context, req control.ListDeletions, send func(control.FoundFiles) error) error {
+func (b *Browser) RecentDeletions(ctx context.Context, req fileapi.ListDeletions, send func(fileapi.FoundFiles) error) error {
 	limit, err := pageSize(req.Limit)
 	if err != nil {
 		return err
 	}
-	since := b.Now.AddDate(0, 0, -control.RecentDays)
-	ask := func(ctx context.Context, h *history) ([]control.FileEntry, bool, error) {
+	since := b.Now.AddDate(0, 0, -fileapi.RecentDays)
+	ask := func(ctx context.Context, h *history) ([]fileapi.FileEntry, bool, error) {
 		entries, isCut, err := h.missingSince(ctx, since)
-		slices.SortStableFunc(entries, control.NewestDeletionFirst)
-		deleted := seq.Filter(entries, func(e control.FileEntry) bool { return e.MovedTo == "" })
-		moved := seq.Filter(entries, func(e control.FileEntry) bool { return e.MovedTo != "" })
+		slices.SortStableFunc(entries, fileapi.NewestDeletionFirst)
+		deleted := seq.Filter(entries, func(e fileapi.FileEntry) bool { return e.MovedTo == "" })
+		moved := seq.Filter(entries, func(e fileapi.FileEntry) bool { return e.MovedTo != "" })
 		kept := slices.Concat(deleted[:min(len(deleted), limit)], moved[:min(len(moved), limit)])
-		slices.SortStableFunc(kept, control.NewestDeletionFirst)
+		slices.SortStableFunc(kept, fileapi.NewestDeletionFirst)
 		return kept, isCut || len(kept) < len(entries), err
 	}
 	return b.askShares(ctx, b.distinctShares(), shareQuestion{ask: ask, newestFirst: newestDeletions}, send)
 }
 
 // missingSince returns the paths of one subvolume that went missing after a time, including nested subvolumes as a whole.
-func (h *history) missingSince(ctx context.Context, since time.Time) (entries []control.FileEntry, isCut bool, _ error) {
+func (h *history) missingSince(ctx context.Context, since time.Time) (entries []fileapi.FileEntry, isCut bool, _ error) {
 	isAccepted := func(s *snapshot) bool { return !s.isUnfinished() }
 	snapshots := h.currentSince(since, seq.Filter(h.unrejected(), isAccepted))
 	if len(snapshots) == 0 {
@@ -54,7 +55,7 @@ func (h *history) missingSince(ctx context.Context, since time.Time) (entries []
 		}
 	}
 	for _, p := range h.parts(snapshots, true, nesting.Options{AcceptDamage: true}) {
-		isListed := slices.ContainsFunc(entries, func(e control.FileEntry) bool { return e.Path == control.EscapePath(p.Path) })
+		isListed := slices.ContainsFunc(entries, func(e fileapi.FileEntry) bool { return e.Path == shell.EscapePath(p.Path) })
 		if p.State != nesting.Found || p.history.share.Dir != "" || !h.isGone(p) || isListed {
 			continue
 		}
@@ -63,14 +64,14 @@ func (h *history) missingSince(ctx context.Context, since time.Time) (entries []
 			break
 		}
 	}
-	isOld := func(e control.FileEntry) bool { return e.GoneAt.Before(since) }
+	isOld := func(e fileapi.FileEntry) bool { return e.GoneAt.Before(since) }
 	return slices.DeleteFunc(entries, isOld), len(found) >= q.limit, nil
 }
 
 // describeMissing describes a path that the present state lacks, and that last is the newest snapshot of h to have.
-func (h *history) describeMissing(ctx context.Context, s sighting, last *snapshot) control.FileEntry {
+func (h *history) describeMissing(ctx context.Context, s sighting, last *snapshot) fileapi.FileEntry {
 	e := s.describe()
-	e.Since = control.FileDeleted
+	e.Since = fileapi.FileDeleted
 	e.GoneAt = h.goneAt(ctx, s.Entry.Path, last).UTC()
 	return e
 }

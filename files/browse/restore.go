@@ -10,9 +10,12 @@ import (
 	"time"
 
 	"btrmesh/btrfs/filetree"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 const progressInterval = 500 * time.Millisecond
@@ -21,7 +24,7 @@ const progressInterval = 500 * time.Millisecond
 // run sends only the plan. A new tree appears at once, with its nested subvolumes. If damaged files were
 // left out, the error lists them. If a place that was not searched may have a newer snapshot, it ends with an
 // error too; it then restores the newest that it found, unless that would replace anything or a time was given.
-func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+func (b *Browser) Restore(ctx context.Context, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
 	if b.Hold != nil {
 		b.Hold()
 	}
@@ -31,21 +34,21 @@ func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send fun
 	return err
 }
 
-func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error) error {
+func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
 	accept := tolerance{missing: req.AllowMissing, damage: req.SkipDamaged, uncopied: true}
 	since, err := h.readSince(req)
 	if err != nil {
 		return err
 	}
 	if req.SkipMoved && (req.Overwrite || !req.Missing) {
-		return control.Usage("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
+		return problem.Usage("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
 	}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
 		return h.suggestNamesake(ctx, err, req.At, func(subject string) string { return h.restoreCommandFor(subject, req) })
 	}
 	if req.Since != "" && !t.root.Entry.IsDir() {
-		return control.Usage("--since needs a folder, and %s is a file.", h.subject())
+		return problem.Usage("--since needs a folder, and %s is a file.", h.subject())
 	}
 	dest, err := b.destinationFor(h, t.root.Entry, req)
 	if err != nil {
@@ -84,7 +87,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}, undoable: req.Undoable}
 	r.room = space
 	r.left = map[string]bool{}
-	r.status = control.FileRestore{
+	r.status = fileapi.FileRestore{
 		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: overwrites,
 		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly, SinceAt: since,
 	}
@@ -127,16 +130,16 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 
 // shortfall returns the error for a restore that lacks files or may not be the newest, or nil. tense precedes "restored".
 func (r *restoring) shortfall(tense string) error {
-	var e *control.Error
+	var e *problem.Error
 	switch {
 	case !r.skipped.IsZero():
 		e = fail.FilesSkipped(r.dest.name, r.skipped.Files, r.skipped.More)
 	case r.history.isIncomplete() && r.status.MissingOnly:
-		e = control.Errorf(control.CodeRestoreIncomplete, "%s in %s %s restored, but not every place could be searched.",
-			control.Count(r.status.MissingPaths, "missing path"), r.dest.name, pluralTense(tense, r.status.MissingPaths)).
+		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s in %s %s restored, but not every place could be searched.",
+			quantity.Count(r.status.MissingPaths, "missing path"), r.dest.name, pluralTense(tense, r.status.MissingPaths)).
 			Fact("repeat the command once every place is available again")
 	case r.history.isIncomplete():
-		e = control.Errorf(control.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
+		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
 			r.dest.name, tense, r.root.snapshot.name).
 			Hint(shell.Command("sudo btrmesh file versions %s  # once every place is available again", r.history.subject()))
 	default:
@@ -161,7 +164,7 @@ type restoring struct {
 	browser  *Browser
 	accept   tolerance
 	dest     destination
-	undoable bool      // see control.RestoreFile
+	undoable bool      // see fileapi.RestoreFile
 	savedAt  time.Time // see filetree.Writer
 	room     room
 
@@ -175,8 +178,8 @@ type restoring struct {
 	skipped    Skipped
 	finished   filetree.Totals // of the subvolumes that are complete
 
-	send     func(control.FileRestore) error
-	status   control.FileRestore
+	send     func(fileapi.FileRestore) error
+	status   fileapi.FileRestore
 	reported time.Time
 }
 
@@ -231,7 +234,7 @@ func (r *restoring) write(ctx context.Context) (err error) {
 	r.noteLeft(".", w.Left)
 	err = r.restoreParts(ctx, r.openLive)
 	if err != nil && !errors.Is(err, errKeptData) {
-		return control.AsError(r.dest.explain(err)).Fact("%s was restored, but not all of its nested subvolumes", r.dest.name)
+		return problem.AsError(r.dest.explain(err)).Fact("%s was restored, but not all of its nested subvolumes", r.dest.name)
 	}
 	return err
 }
@@ -264,7 +267,7 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 	}
 	result, err := content.fetch(ctx, w, progress, discard)
 	if kept.Err != nil {
-		r.warn("an interruption would have lost the fetched data: " + control.EscapePath(kept.Err.Error()))
+		r.warn("an interruption would have lost the fetched data: " + shell.EscapePath(kept.Err.Error()))
 	}
 	if err != nil {
 		r.interrupted = r.interrupted || result.interrupted
@@ -325,7 +328,7 @@ func (r *restoring) createParents(ctx context.Context, w *filetree.Writer) error
 	for _, dir := range slices.Backward(parents) {
 		found := r.history.stat(ctx, StatQuery{Path: dir, Xattrs: true}, copiesOf(r.root.snapshot))
 		if len(found) == 0 || !found[0].Entry.IsDir() {
-			return fail.NoReadableCopy(control.EscapePath(dir), nil)
+			return fail.NoReadableCopy(shell.EscapePath(dir), nil)
 		}
 		if err := w.Entry(found[0].Entry); err != nil {
 			return err

@@ -10,8 +10,8 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 )
 
 // opener opens the destination for a path of the share.
@@ -28,7 +28,7 @@ func (open opener) makeDir(name string) error {
 
 func (r *restoring) openLive(name string) (*filetree.Destination, error) {
 	rel, _ := filetree.Rel(r.history.path, name)
-	dest, err := r.browser.openDestination(path.Join(control.UnescapePath(r.dest.name), rel))
+	dest, err := r.browser.openDestination(path.Join(shell.UnescapePath(r.dest.name), rel))
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (r *restoring) canRecreate() bool {
 	if share.Recreate == nil || r.history.path != "." || r.accept.damage {
 		return false
 	}
-	isAtOwnPath := slices.Contains(share.Addresses, control.UnescapePath(r.dest.name))
+	isAtOwnPath := slices.Contains(share.Addresses, shell.UnescapePath(r.dest.name))
 	isFree := !r.dest.Exists && r.dest.MissingParents == 0
 	mixesTimes := slices.ContainsFunc(r.parts, func(p *part) bool { return p.State == nesting.Found && !p.Exact })
 	wasFolder := slices.ContainsFunc(r.root.snapshot.holders, func(at *holder) bool { return at.shift.there != "." })
@@ -69,7 +69,7 @@ func (r *restoring) recreate(ctx context.Context) error {
 
 // warnOfGap reports a part that gets no files. The layers in one directory share a warning.
 func (r *restoring) warnOfGap(ctx context.Context, p *part) {
-	name := control.EscapePath(p.Path)
+	name := shell.EscapePath(p.Path)
 	switch p.Gap() {
 	case nesting.PartPaused:
 		text := "the nested subvolume " + name + " is not restored, because its tasks were disabled at that time"
@@ -96,7 +96,7 @@ func (r *restoring) warnOfMissing(ctx context.Context, p *part) {
 	}
 	i := slices.IndexFunc(h.snapshots, precedesPart)
 	if i >= 0 && len(h.stat(ctx, StatQuery{Path: p.Path}, copiesOf(h.snapshots[i]))) > 0 {
-		r.warn(control.EscapePath(p.Path) + " was a folder before; to get its files, restore it with --at " + h.snapshots[i].name)
+		r.warn(shell.EscapePath(p.Path) + " was a folder before; to get its files, restore it with --at " + h.snapshots[i].name)
 	}
 }
 

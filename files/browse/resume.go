@@ -8,8 +8,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 )
 
 // A restore from another appliance keeps its large files when it is interrupted. Repeating it continues them,
@@ -49,8 +51,8 @@ func (r *restoring) settleKept(ctx context.Context, kept *filetree.Kept, err err
 	if size == 0 || closeErr != nil || ctx.Err() != nil {
 		return errors.Join(err, closeErr)
 	}
-	return control.AsError(err).Fact("%s is kept in %s at the destination; repeat the command to continue, or delete that directory",
-		control.IEC.Size(size), kept.Name())
+	return problem.AsError(err).Fact("%s is kept in %s at the destination; repeat the command to continue, or delete that directory",
+		quantity.IEC.Size(size), kept.Name())
 }
 
 // verifyReused fails unless the files that were continued equal those in the snapshot.
@@ -64,7 +66,7 @@ func (r *restoring) verifyReused(ctx context.Context, content selection, files [
 			}
 			found, err := source.holder.Store.Stat(ctx, StatQuery{Snapshots: []btrfs.UUID{source.Snapshot}, Path: file.Path, Digest: true})
 			if err != nil {
-				failures = append(failures, control.EscapePath(fmt.Sprintf("the copy on %s failed: %v", source.holder, err)))
+				failures = append(failures, shell.EscapePath(fmt.Sprintf("the copy on %s failed: %v", source.holder, err)))
 			}
 			isVerified = err == nil && len(found) == 1 && found[0].Problem == "" && found[0].Digest == file.Digest
 			if isVerified {

@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 // link is a remote store that counts the data it delivers, and breaks after a number of bytes.
@@ -49,12 +50,12 @@ func (s linkSink) Data(c filetree.Chunk) error {
 }
 
 // restoreOver restores through l and returns the last report.
-func (f *fixture) restoreOver(ctx context.Context, l *link, req control.RestoreFile) (last control.FileRestore, err error) {
+func (f *fixture) restoreOver(ctx context.Context, l *link, req fileapi.RestoreFile) (last fileapi.FileRestore, err error) {
 	l.Store = f.local
 	f.Shares[0].Locations = func(context.Context) []Location {
 		return []Location{{Appliance: "nas-b", Pool: "tank", Store: l, Remote: true}}
 	}
-	err = f.Restore(ctx, req, func(status control.FileRestore) error {
+	err = f.Restore(ctx, req, func(status fileapi.FileRestore) error {
 		last = status
 		return nil
 	})
@@ -90,7 +91,7 @@ func TestRestore_ContinuesAfterInterruption(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, largeFiles)
 			f.shell(f.share, c.live)
-			req := control.RestoreFile{Path: "photos/" + c.path, Overwrite: c.over, Missing: c.missing}
+			req := fileapi.RestoreFile{Path: "photos/" + c.path, Overwrite: c.over, Missing: c.missing}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			broken := &link{breakAt: c.breakAt}
@@ -113,9 +114,9 @@ func TestRestore_ContinuesAfterInterruption(t *testing.T) {
 
 func TestRestore_VerifiesKeptData(t *testing.T) {
 	f := newFixture(t, largeFiles)
-	req := control.RestoreFile{Path: "photos/d/a", To: f.share + "/a"}
+	req := fileapi.RestoreFile{Path: "photos/d/a", To: f.share + "/a"}
 	_, err := f.restoreOver(t.Context(), &link{breakAt: 3 * mib}, req)
-	if err == nil || !strings.Contains(control.AsError(err).Text(), "3.0 MiB is kept in .btrmesh-restore-kept") {
+	if err == nil || !strings.Contains(problem.AsError(err).Text(), "3.0 MiB is kept in .btrmesh-restore-kept") {
 		t.Fatalf("error is %v", err)
 	}
 	if _, err := f.restoreOver(t.Context(), &link{noDigests: true}, req); err == nil {
@@ -131,11 +132,11 @@ func TestRestore_VerifiesKeptData(t *testing.T) {
 
 func TestRestore_IgnoresKeptDataOfOtherVersion(t *testing.T) {
 	f := newFixture(t, largeFiles, largeFiles+"; touch -d tomorrow a")
-	if _, err := f.restoreOver(t.Context(), &link{breakAt: 3 * mib}, control.RestoreFile{Path: "photos/d/a"}); err == nil {
+	if _, err := f.restoreOver(t.Context(), &link{breakAt: 3 * mib}, fileapi.RestoreFile{Path: "photos/d/a"}); err == nil {
 		t.Fatal("the interrupted restore succeeded")
 	}
 	whole := &link{}
-	if _, err := f.restoreOver(t.Context(), whole, control.RestoreFile{Path: "photos/d/a", At: "20261201T120000Z"}); err != nil {
+	if _, err := f.restoreOver(t.Context(), whole, fileapi.RestoreFile{Path: "photos/d/a", At: "20261201T120000Z"}); err != nil {
 		t.Fatal(err)
 	}
 	if whole.delivered != 4*mib {

@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 )
 
 // Directory is a directory of one snapshot.

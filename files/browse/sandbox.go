@@ -5,9 +5,10 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // Sandbox describes the restrictions of the service that the browser runs in. The zero value has none.
@@ -28,13 +29,13 @@ type room struct {
 }
 
 // checkSandbox fails if the sandbox protects a destination. Otherwise it returns the room that it leaves there.
-func (t tree) checkSandbox(dest destination, req control.RestoreFile) (room, error) {
+func (t tree) checkSandbox(dest destination, req fileapi.RestoreFile) (room, error) {
 	sandbox := t.history.browser.Sandbox
 	system, err := dest.FileSystem()
 	if err != nil {
 		return room{}, dest.explain(err)
 	}
-	name := control.UnescapePath(dest.name)
+	name := shell.UnescapePath(dest.name)
 	protected := slices.IndexFunc(sandbox.ReadOnly, func(dir string) bool { return nesting.Contains(dir, name) })
 	if system.ReadOnly && protected >= 0 {
 		return room{}, t.detour(dest, req, "the sandbox of btrmesh.service (ProtectSystem) makes "+sandbox.ReadOnly[protected]+" read-only")
@@ -46,12 +47,12 @@ func (t tree) checkSandbox(dest destination, req control.RestoreFile) (room, err
 	if err != nil || !limited {
 		return room{}, err
 	}
-	reason := "files in a tmpfs count against the memory limit of btrmesh.service, which leaves " + control.IEC.Size(free) + " for them"
+	reason := "files in a tmpfs count against the memory limit of btrmesh.service, which leaves " + quantity.IEC.Size(free) + " for them"
 	return room{free, t.detour(dest, req, reason)}, nil
 }
 
 // detour returns an error whose hint restores to a disk, and then copies from there outside the sandbox.
-func (t tree) detour(dest destination, req control.RestoreFile, reason string) error {
+func (t tree) detour(dest destination, req fileapi.RestoreFile, reason string) error {
 	snapshot := t.root.snapshot.name
 	via := path.Join(detourDir, "restored-"+snapshot+"-"+path.Base(dest.name))
 	command := shell.Command("sudo btrmesh restore %s --at %s --to %s", t.history.subject(), snapshot, via)
@@ -65,6 +66,6 @@ func (t tree) detour(dest destination, req control.RestoreFile, reason string) e
 	if req.Overwrite {
 		existing = "--backup=numbered"
 	}
-	command += " && sudo cp -aT " + existing + shell.Command(" %s %s", control.UnescapePath(via), control.UnescapePath(dest.name))
+	command += " && sudo cp -aT " + existing + shell.Command(" %s %s", shell.UnescapePath(via), shell.UnescapePath(dest.name))
 	return fail.BadDestination(dest.name, reason).Fact("restore to %s, copy from there, and delete that copy afterwards", via).Hint(command)
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
 	"btrmesh/test/support/btrfstest"
 )
 
@@ -57,10 +57,10 @@ func (l *scopeLab) replicate(keptBy ...*Local) {
 }
 
 // missingIn returns the count and the first paths of a restore of the missing files.
-func (l *scopeLab) missingIn(req control.RestoreFile) (lines []string) {
+func (l *scopeLab) missingIn(req fileapi.RestoreFile) (lines []string) {
 	l.t.Helper()
 	req.Missing = true
-	l.must(l.Restore(l.t.Context(), req, func(status control.FileRestore) error {
+	l.must(l.Restore(l.t.Context(), req, func(status fileapi.FileRestore) error {
 		lines = slices.Concat([]string{fmt.Sprint(status.MissingPaths)}, status.Missing, status.Warnings)
 		return nil
 	}))
@@ -104,13 +104,13 @@ func (l *scopeLab) wantAnswersLikeWalk(folder string) {
 	newest := nameOfDay(l.days)
 	older := nameOfDay((l.days + 1) / 2)
 	for _, ends := range [][2]string{{newest, ""}, {older, ""}, {older, newest}} {
-		req := control.DiffSnapshots{Path: folder, From: ends[0], To: ends[1], Limit: 500}
+		req := fileapi.DiffSnapshots{Path: folder, From: ends[0], To: ends[1], Limit: 500}
 		l.wantSameAsWalk(fmt.Sprint("diff ", req), func() []string { return l.changesIn(req) })
 	}
 	for _, at := range []string{"", older} {
 		l.wantSameAsWalk(fmt.Sprint("deleted in ", folder, " at ", at), func() []string { return l.deletedIn(folder, at) })
 	}
-	restore := control.RestoreFile{Path: folder, Since: newest}
+	restore := fileapi.RestoreFile{Path: folder, Since: newest}
 	restore.DryRun = true
 	l.wantSameAsWalk(fmt.Sprint("restore ", restore), func() []string { return l.missingIn(restore) })
 }
@@ -128,14 +128,14 @@ func TestScope_SmallJobsSearchOnlyChanges(t *testing.T) {
 	l.stores = []Store{source, target}
 
 	want := []string{"deleted a/1", "modified a/3", "deleted b/2", "modified b/link", "added b/new"}
-	if got := l.changesIn(control.DiffSnapshots{Path: "photos", From: nameOfDay(1)}); !slices.Equal(got, want) {
+	if got := l.changesIn(fileapi.DiffSnapshots{Path: "photos", From: nameOfDay(1)}); !slices.Equal(got, want) {
 		t.Errorf("changes are %q, want %q", got, want)
 	}
 	want = []string{"a/1 " + nameOfDay(1), "b/2 " + nameOfDay(2)}
 	if got := l.deletedIn("photos", ""); !slices.Equal(got, want) {
 		t.Errorf("deleted paths are %q, want %q", got, want)
 	}
-	l.missingIn(control.RestoreFile{Path: "photos"})
+	l.missingIn(fileapi.RestoreFile{Path: "photos"})
 	if got := l.shell(l.share, "cat a/1 b/2 a/3"); got != "1 2 3 more" {
 		t.Errorf("after the restore, the files have %q", got)
 	}
@@ -144,7 +144,7 @@ func TestScope_SmallJobsSearchOnlyChanges(t *testing.T) {
 	}
 
 	l.disk.shell("mkdir elsewhere")
-	l.missingIn(control.RestoreFile{Path: "photos", To: filepath.Join(l.disk.pool.Path(), "elsewhere")})
+	l.missingIn(fileapi.RestoreFile{Path: "photos", To: filepath.Join(l.disk.pool.Path(), "elsewhere")})
 	if got := l.shell(l.disk.pool.Path(), "cat elsewhere/a/1 elsewhere/b/200"); got != "1 200" {
 		t.Errorf("another destination got %q", got)
 	}
@@ -157,7 +157,7 @@ func TestScope_IncludesMountsInLiveShare(t *testing.T) {
 	l.disk.shell("mount -t tmpfs none share/covered")
 	defer l.disk.shell("umount share/covered")
 	want := []string{"deleted covered", "deleted covered/file"}
-	if got := l.changesIn(control.DiffSnapshots{Path: "photos", From: "latest"}); !slices.Equal(got, want) {
+	if got := l.changesIn(fileapi.DiffSnapshots{Path: "photos", From: "latest"}); !slices.Equal(got, want) {
 		t.Errorf("changes are %q, want %q", got, want)
 	}
 }
@@ -176,7 +176,7 @@ func TestScope_FindsDeletionWhileClientWrites(t *testing.T) {
 		written <- client.Run()
 	}()
 	for {
-		changes := l.changesIn(control.DiffSnapshots{Path: "photos", From: "latest"})
+		changes := l.changesIn(fileapi.DiffSnapshots{Path: "photos", From: "latest"})
 		if deleted := l.deletedIn("photos", ""); len(deleted) != 1 || !slices.Contains(changes, "deleted 1100") {
 			t.Errorf("deleted paths are %q, and changes %q", deleted, changes)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
 	"btrmesh/test/support/backendtest"
 )
 
@@ -39,7 +39,7 @@ func (s *recordingStore) Search(ctx context.Context, q SearchQuery) ([]Match, er
 }
 
 // changesIn returns the result of a diff, one line per path.
-func (f *fixture) changesIn(req control.DiffSnapshots) (lines []string) {
+func (f *fixture) changesIn(req fileapi.DiffSnapshots) (lines []string) {
 	f.t.Helper()
 	for {
 		page, err := f.Diff(f.t.Context(), req)
@@ -57,7 +57,7 @@ func (f *fixture) changesIn(req control.DiffSnapshots) (lines []string) {
 // deletedIn returns the deleted paths below a folder, each with its last snapshot.
 func (f *fixture) deletedIn(folder, at string) (lines []string) {
 	f.t.Helper()
-	list, err := f.List(f.t.Context(), control.ListFiles{Path: folder, At: at, Deleted: true, Recursive: true, Limit: control.MaxFilePage})
+	list, err := f.List(f.t.Context(), fileapi.ListFiles{Path: folder, At: at, Deleted: true, Recursive: true, Limit: fileapi.MaxFilePage})
 	f.must(err)
 	for _, e := range list.Entries {
 		lines = append(lines, e.Path+" "+e.Snapshot)
@@ -77,7 +77,7 @@ func TestScope_VaultSearchesOnlyDifferences(t *testing.T) {
 		answers := [][]string{f.deletedIn("photos", "")}
 		for _, days := range [][2]int{{1, 2}, {2, 1}, {1, 3}, {3, 2}} {
 			for _, folder := range []string{"photos", "photos/d"} {
-				answers = append(answers, f.changesIn(control.DiffSnapshots{Path: folder, From: nameOfDay(days[0]), To: nameOfDay(days[1]), Limit: 2}))
+				answers = append(answers, f.changesIn(fileapi.DiffSnapshots{Path: folder, From: nameOfDay(days[0]), To: nameOfDay(days[1]), Limit: 2}))
 			}
 		}
 		return answers

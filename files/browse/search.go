@@ -10,8 +10,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 )
 
 // search runs q on the readers of each snapshot, and repeats it on other copies if a holder fails.
@@ -142,8 +143,8 @@ func (h *history) liveStore() *Local {
 }
 
 func pageSize(limit int) (int, error) {
-	if limit < 0 || limit > control.MaxFilePage {
-		return 0, control.Usage("limit must be between 1 and %d.", control.MaxFilePage)
+	if limit < 0 || limit > fileapi.MaxFilePage {
+		return 0, problem.Usage("limit must be between 1 and %d.", fileapi.MaxFilePage)
 	}
-	return cmp.Or(limit, control.DefaultFilePage), nil
+	return cmp.Or(limit, fileapi.DefaultFilePage), nil
 }

@@ -7,13 +7,15 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/shell"
 )
 
 // Search finds words in all snapshots of all shares.
-func (b *Browser) Search(ctx context.Context, req control.SearchFiles, send func(control.FoundFiles) error) error {
+func (b *Browser) Search(ctx context.Context, req fileapi.SearchFiles, send func(fileapi.FoundFiles) error) error {
 	limit, err := pageSize(req.Limit)
 	if err != nil {
 		return err
@@ -26,7 +28,7 @@ func (b *Browser) Search(ctx context.Context, req control.SearchFiles, send func
 	if err != nil {
 		return err
 	}
-	ask := func(ctx context.Context, h *history) ([]control.FileEntry, bool, error) {
+	ask := func(ctx context.Context, h *history) ([]fileapi.FileEntry, bool, error) {
 		q := SearchQuery{Range: filetree.Range{Dir: ".", Recursive: true}, Words: words.below(h.share.Path), Limit: limit + 1}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err != nil {
@@ -44,9 +46,9 @@ func (b *Browser) sharesBelow(given string) ([]Share, error) {
 		return b.distinctShares(), nil
 	}
 	if !path.IsAbs(given) {
-		return nil, control.Usage("%q is not an absolute path.", given)
+		return nil, problem.Usage("%q is not an absolute path.", given)
 	}
-	dir := b.realPath(control.UnescapePath(given), anyLink)
+	dir := b.realPath(shell.UnescapePath(given), anyLink)
 	var known []string
 	shares := seq.Filter(b.distinctShares(), func(s Share) bool {
 		known = append(known, s.Name)
@@ -61,7 +63,7 @@ func (b *Browser) sharesBelow(given string) ([]Share, error) {
 
 // describeFates describes sightings, and says of those that the live share lacks when they went and whether they have moved.
 // A directory that was partly moved is replaced by its entries. An error concerns only the moves.
-func (h *history) describeFates(ctx context.Context, found []sighting) ([]control.FileEntry, error) {
+func (h *history) describeFates(ctx context.Context, found []sighting) ([]fileapi.FileEntry, error) {
 	var gone []filetree.Spot
 	for _, s := range found {
 		if !h.isPresent(s.Entry.Path) {
@@ -70,7 +72,7 @@ func (h *history) describeFates(ctx context.Context, found []sighting) ([]contro
 	}
 	only := filetree.NewScope(gone)
 	known, err := h.fatesIn(ctx, only)
-	var entries []control.FileEntry
+	var entries []fileapi.FileEntry
 	isListed := map[string]bool{}
 	for _, s := range found {
 		if !only.Contains(s.Entry.Path) {

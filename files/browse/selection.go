@@ -7,9 +7,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // tolerance lists the shortfalls that the user accepts.
@@ -108,15 +108,15 @@ func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []s
 }
 
 // onlyUnfinished returns the error for a path that no snapshot but an unfinished one has.
-func onlyUnfinished(subject string, s *snapshot) *control.Error {
-	return control.Errorf(control.CodeFileNotFound, "%s is only in snapshot %s, which was taken during an unfinished rollback.",
+func onlyUnfinished(subject string, s *snapshot) *problem.Error {
+	return problem.Errorf(problem.CodeFileNotFound, "%s is only in snapshot %s, which was taken during an unfinished rollback.",
 		subject, s.name).Hint(shell.Command("--at %s  # to use that snapshot anyway", s.name))
 }
 
 // refuseUncertain returns the error for a request that must not proceed with a snapshot that may be the wrong one.
-func (t tree) refuseUncertain() *control.Error {
+func (t tree) refuseUncertain() *problem.Error {
 	name := t.root.snapshot.name
-	return control.Errorf(control.CodePeerUnreachable, "%s was found in snapshot %s, but a newer one may exist. Nothing was restored.",
+	return problem.Errorf(problem.CodePeerUnreachable, "%s was found in snapshot %s, but a newer one may exist. Nothing was restored.",
 		t.history.subject(), name).Hint(shell.Command("--at %s  # to use that snapshot anyway", name))
 }
 
@@ -142,7 +142,7 @@ func (t *tree) checkParts(accept tolerance, existed func(*part) bool) error {
 	var missing []string
 	for _, p := range t.parts {
 		if t.lacks(p, accept) && existed(p) {
-			missing = append(missing, control.EscapePath(p.Path))
+			missing = append(missing, shell.EscapePath(p.Path))
 		}
 	}
 	if len(missing) == 0 {
@@ -159,7 +159,7 @@ func (h *history) damageOf(s sighting) (files []string, affected bool) {
 		return nil, false
 	}
 	for _, file := range mark.Damage.Files {
-		name, inside := s.holder.shift.fromStore(control.UnescapePath(file))
+		name, inside := s.holder.shift.fromStore(shell.UnescapePath(file))
 		if inside && nesting.Contains(h.path, name) {
 			files = append(files, name)
 		}
@@ -192,7 +192,7 @@ func (s selection) checkDamage(accept tolerance) error {
 func (s selection) escape(paths []string) []string {
 	var escaped []string
 	for _, name := range paths {
-		escaped = append(escaped, control.EscapePath(path.Join(s.at, name)))
+		escaped = append(escaped, shell.EscapePath(path.Join(s.at, name)))
 	}
 	return escaped
 }

@@ -10,8 +10,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // Share is a share or a replica whose files can be read.
@@ -73,9 +74,9 @@ func (l *Location) String() string { return l.Appliance + ":" + l.Pool }
 
 // resolve returns the shares that contain a user's path, innermost first.
 func (b *Browser) resolve(given, cwd string) ([]place, error) {
-	name, cwd := control.UnescapePath(given), control.UnescapePath(cwd)
+	name, cwd := shell.UnescapePath(given), shell.UnescapePath(cwd)
 	if name == "" {
-		return nil, control.Usage("a path is required.")
+		return nil, problem.Usage("a path is required.")
 	}
 	first, _, _ := strings.Cut(name, "/")
 	var candidates []string
@@ -88,7 +89,7 @@ func (b *Browser) resolve(given, cwd string) ([]place, error) {
 		if path.IsAbs(cwd) {
 			candidates = append(candidates, b.realPath(path.Join(cwd, name), anyLink))
 		}
-		if first == "." { // control.Quote protects a leading dash this way
+		if first == "." { // shell.Operand protects a leading dash this way
 			candidates = append(candidates, path.Clean(name))
 		}
 	}
@@ -101,7 +102,7 @@ func (b *Browser) resolve(given, cwd string) ([]place, error) {
 			}
 			return nil, fail.AmbiguousShare(given, choices)
 		case len(shares) == 1 && !filetree.ValidPath(rel):
-			return nil, control.Usage("%q is not a valid path.", given)
+			return nil, problem.Usage("%q is not a valid path.", given)
 		case len(shares) == 1:
 			// The address of a replica selects nothing around it. The plain name of its share does, as on the source.
 			isPlainName := candidate == path.Join(shares[0].Nickname, rel)

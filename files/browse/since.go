@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
 )
 
 // markSince sets Since in the entries of a directory, which correspond to the first sightings. If the present state
 // cannot be read, it leaves them unset, and that location counts as not searched.
-func (h *history) markSince(ctx context.Context, entries []control.FileEntry, found []sighting, children filetree.Range) {
+func (h *history) markSince(ctx context.Context, entries []fileapi.FileEntry, found []sighting, children filetree.Range) {
 	newest := h.present()
 	present := h.cursor(SearchQuery{Range: children, Limit: maxMatches}, newest)
 	for i := range entries {
@@ -23,12 +23,12 @@ func (h *history) markSince(ctx context.Context, entries []control.FileEntry, fo
 		case now == nil && isPart && h.isPresent(then.Entry.Path):
 		case now == nil && !h.provesAbsence(ctx, newest, then.snapshot, then.Entry.Path):
 		case now == nil:
-			entries[i].Since = control.FileDeleted
+			entries[i].Since = fileapi.FileDeleted
 		case now.Entry.IsDir() && then.Entry.IsDir():
 		case now.Entry.Metadata != then.Entry.Metadata:
-			entries[i].Since = control.FileModified
+			entries[i].Since = fileapi.FileModified
 		default:
-			entries[i].Since = control.FileUnchanged
+			entries[i].Since = fileapi.FileUnchanged
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
 )
 
 func TestList_ComparesWithPresent(t *testing.T) {
@@ -16,7 +16,7 @@ func TestList_ComparesWithPresent(t *testing.T) {
 		"photos":      {"edited modified", "gone deleted", "kept ", "lost deleted", "retyped modified", "same unchanged"},
 		"photos/gone": {"file deleted"},
 	} {
-		list, err := f.List(t.Context(), control.ListFiles{Path: dir, Compare: true})
+		list, err := f.List(t.Context(), fileapi.ListFiles{Path: dir, Compare: true})
 		var got []string
 		for _, e := range list.Entries {
 			got = append(got, fmt.Sprint(e.Name, " ", e.Since))

@@ -25,13 +25,13 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
 )
 
 // Limits of one query to a store.
 const (
 	maxSnapshots = 2000
-	maxMatches   = control.MaxFilePage + 1 // one more shows whether another page follows
+	maxMatches   = fileapi.MaxFilePage + 1 // one more shows whether another page follows
 
 	// MaxSpots limits the answer to a CompareQuery. Beyond it, a walk soon finds a page of differences.
 	MaxSpots = 50_000
@@ -146,7 +146,7 @@ func (q StatQuery) isValid() bool {
 type SearchQuery struct {
 	Snapshots []btrfs.UUID   `cbor:"1,keyasint"`
 	Range     filetree.Range `cbor:"2,keyasint"`
-	Pattern   string         `cbor:"3,keyasint,omitzero"` // see control.FindFiles; empty matches all
+	Pattern   string         `cbor:"3,keyasint,omitzero"` // see fileapi.FindFiles; empty matches all
 	Limit     int            `cbor:"4,keyasint"`
 
 	// Only restricts the search to some paths below Range.Dir, unless it is empty. Older releases ignore it.

@@ -14,8 +14,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 )
 
 // A test restore takes its file from the first trialEntries entries of a share.
@@ -37,7 +40,7 @@ type trial struct {
 
 // TrialError means that the copy failed a test restore: its file differs or cannot be read.
 type TrialError struct {
-	Test control.RestoreTest
+	Test fileapi.RestoreTest
 	Err  error
 }
 
@@ -47,45 +50,45 @@ func (e *TrialError) Unwrap() error { return e.Err }
 
 // TestRestore restores one file from a copy to a new name, and returns a TrialError unless it equals the file in the
 // source's snapshot. A file that differs is left for inspection.
-func (b *Browser) TestRestore(ctx context.Context, req control.TestRestore) (control.RestoreTest, error) {
+func (b *Browser) TestRestore(ctx context.Context, req fileapi.TestRestore) (fileapi.RestoreTest, error) {
 	if req.To != "" && !path.IsAbs(req.To) {
-		return control.RestoreTest{}, control.Usage("the destination %q is not an absolute path.", req.To)
+		return fileapi.RestoreTest{}, problem.Usage("the destination %q is not an absolute path.", req.To)
 	}
 	t, err := b.chooseTrial(ctx, req)
 	if err != nil {
-		return control.RestoreTest{}, err
+		return fileapi.RestoreTest{}, err
 	}
-	result := control.RestoreTest{
-		Path: control.EscapePath(t.address), Location: t.file.holder.String(), SizeBytes: t.file.Entry.Size,
-		TakenAt: t.file.snapshot.taken.UTC(), To: control.EscapePath(t.to),
+	result := fileapi.RestoreTest{
+		Path: shell.EscapePath(t.address), Location: t.file.holder.String(), SizeBytes: t.file.Entry.Size,
+		TakenAt: t.file.snapshot.taken.UTC(), To: shell.EscapePath(t.to),
 	}
 	if req.DryRun {
 		return result, nil
 	}
 	want, err := digestIn(ctx, t.source.Store, t.file.Snapshot, t.file.Entry.Path)
 	if err != nil {
-		return control.RestoreTest{}, fail.NoReadableCopy(result.Path, []string{"the source's snapshot cannot be read: " + err.Error()})
+		return fileapi.RestoreTest{}, fail.NoReadableCopy(result.Path, []string{"the source's snapshot cannot be read: " + err.Error()})
 	}
-	restore := control.RestoreFile{Path: result.Path, At: t.file.snapshot.name, To: result.To}
-	err = b.readingOnly(t.file.holder.Location).Restore(ctx, restore, func(progress control.FileRestore) error {
+	restore := fileapi.RestoreFile{Path: result.Path, At: t.file.snapshot.name, To: result.To}
+	err = b.readingOnly(t.file.holder.Location).Restore(ctx, restore, func(progress fileapi.FileRestore) error {
 		result.To = progress.To
 		return nil
 	})
 	if err != nil && ctx.Err() == nil && blamesCopy(err) {
-		return control.RestoreTest{}, &TrialError{Test: result, Err: err}
+		return fileapi.RestoreTest{}, &TrialError{Test: result, Err: err}
 	}
 	if err != nil {
-		return control.RestoreTest{}, err
+		return fileapi.RestoreTest{}, err
 	}
-	got, err := b.digestOfLive(ctx, control.UnescapePath(result.To))
+	got, err := b.digestOfLive(ctx, shell.UnescapePath(result.To))
 	if err != nil {
-		return control.RestoreTest{}, fmt.Errorf("read %s: %w", result.To, err)
+		return fileapi.RestoreTest{}, fmt.Errorf("read %s: %w", result.To, err)
 	}
 	if got != want {
-		differs := control.Errorf(control.CodeReplicaDamaged,
+		differs := problem.Errorf(problem.CodeReplicaDamaged,
 			"%s, restored from %s, differs from the original.", result.To, result.Location).
 			Fact("verify the copy on %s to find and repair all damage", t.file.holder.Appliance)
-		return control.RestoreTest{}, &TrialError{Test: result, Err: differs}
+		return fileapi.RestoreTest{}, &TrialError{Test: result, Err: differs}
 	}
 	result.TestedAt = b.Now.UTC()
 	return result, nil
@@ -93,15 +96,15 @@ func (b *Browser) TestRestore(ctx context.Context, req control.TestRestore) (con
 
 // blamesCopy reports whether a restore failed because of the copy, and not of its destination.
 func blamesCopy(err error) bool {
-	code := control.AsError(err).Code
-	return code == control.CodeFileUnreadable || code == control.CodeReplicaDamaged
+	code := problem.AsError(err).Code
+	return code == problem.CodeFileUnreadable || code == problem.CodeReplicaDamaged
 }
 
 // chooseTrial plans a test of the requested path, or else of the first share that allows one.
-func (b *Browser) chooseTrial(ctx context.Context, req control.TestRestore) (trial, error) {
+func (b *Browser) chooseTrial(ctx context.Context, req fileapi.TestRestore) (trial, error) {
 	plan := func(given string) (trial, error) {
 		return withHistory(ctx, b, given, req.Cwd, func(h *history) (trial, error) {
-			return h.planTrial(ctx, control.UnescapePath(req.To))
+			return h.planTrial(ctx, shell.UnescapePath(req.To))
 		})
 	}
 	if req.Path != "" {
@@ -118,14 +121,14 @@ func (b *Browser) chooseTrial(ctx context.Context, req control.TestRestore) (tri
 			continue
 		}
 		tried++
-		t, err := plan(control.EscapePath(s.Addresses[0]))
+		t, err := plan(shell.EscapePath(s.Addresses[0]))
 		if err == nil || ctx.Err() != nil {
 			return t, err
 		}
 		first = cmp.Or(first, err)
 	}
 	if first == nil {
-		first = control.Errorf(control.CodeFileNotFound, "no share of this appliance has a copy yet.").Hint("sudo btrmesh protect")
+		first = problem.Errorf(problem.CodeFileNotFound, "no share of this appliance has a copy yet.").Hint("sudo btrmesh protect")
 	}
 	return trial{}, first
 }
@@ -134,7 +137,7 @@ func (b *Browser) chooseTrial(ctx context.Context, req control.TestRestore) (tri
 func (h *history) planTrial(ctx context.Context, dir string) (trial, error) {
 	s, source, held := h.newestCopied()
 	if s == nil {
-		return trial{}, control.Errorf(control.CodeFileNotFound, "no copy of a snapshot that %s still has here can be read.", h.share.Name)
+		return trial{}, problem.Errorf(problem.CodeFileNotFound, "no copy of a snapshot that %s still has here can be read.", h.share.Name)
 	}
 	candidates := h.stat(ctx, StatQuery{Path: h.path}, func(at *holder, other *snapshot) bool { return at == held && other == s })
 	isNamed := len(candidates) == 1 && !candidates[0].Entry.IsDir()
@@ -161,8 +164,8 @@ func (h *history) planTrial(ctx context.Context, dir string) (trial, error) {
 		to := unusedTrialName(into, path.Base(file.Entry.Path))
 		return trial{address: path.Join(h.share.Addresses[0], file.Entry.Path), to: to, file: file, source: source}, nil
 	}
-	return trial{}, control.Errorf(control.CodeFileNotFound, "the copy of %s on %s has no file of up to %s that is still in the share.",
-		h.subject(), held, control.IEC.Size(maxTrialBytes))
+	return trial{}, problem.Errorf(problem.CodeFileNotFound, "the copy of %s on %s has no file of up to %s that is still in the share.",
+		h.subject(), held, quantity.IEC.Size(maxTrialBytes))
 }
 
 // hasLiveFile reports whether an absolute path is a regular file in a real directory of the live share.

@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 // withCopy gives the only snapshot of f a copy on nas-b, whose content a script creates.
@@ -29,8 +30,8 @@ func (f *fixture) withCopy(script string) *fixture {
 func TestTestRestore_ReportsCopyThatDiffers(t *testing.T) {
 	f := newFixture(t, "echo sand >beach.jpg; touch -d @1 beach.jpg").withCopy("echo sanD >beach.jpg; touch -d @1 beach.jpg")
 	f.shell(f.share, "echo edited >beach.jpg")
-	_, err := f.TestRestore(t.Context(), control.TestRestore{})
-	if _, failed := errors.AsType[*TrialError](err); !failed || control.AsError(err).Code != control.CodeReplicaDamaged {
+	_, err := f.TestRestore(t.Context(), fileapi.TestRestore{})
+	if _, failed := errors.AsType[*TrialError](err); !failed || problem.AsError(err).Code != problem.CodeReplicaDamaged {
 		t.Errorf("error %v", err)
 	}
 	if got := f.shell(f.share, "cat beach.restore-test.jpg"); got != "sanD" {
@@ -50,7 +51,7 @@ func TestTestRestore_ChoosesFile(t *testing.T) {
 	} {
 		f := newFixture(t, c.snapshot).withCopy(c.snapshot)
 		f.shell(f.share, c.snapshot+"; "+c.live)
-		test, err := f.TestRestore(t.Context(), control.TestRestore{Path: c.path})
+		test, err := f.TestRestore(t.Context(), fileapi.TestRestore{Path: c.path})
 		if c.want == "" {
 			if err == nil || !strings.Contains(err.Error(), "no file of up to") {
 				t.Errorf("%s: %+v, %v", c.snapshot, test, err)

@@ -7,8 +7,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // equalsLive reports whether the live share has the selected file, readable and with the same attributes.
@@ -53,9 +54,9 @@ func (s selection) previousVersion(ctx context.Context) *snapshot {
 }
 
 // sameAsLive returns the error for a restore that would replace a path with itself.
-func (b *Browser) sameAsLive(dest string, previous *snapshot) *control.Error {
+func (b *Browser) sameAsLive(dest string, previous *snapshot) *problem.Error {
 	taken := previous.taken.In(b.Now.Location()).Format(time.DateTime)
-	return control.Errorf(control.CodeFileUnchanged, "%s is the same as its newest version. Nothing was restored.", dest).
+	return problem.Errorf(problem.CodeFileUnchanged, "%s is the same as its newest version. Nothing was restored.", dest).
 		Fact("the previous version is in the snapshot of %s", taken).
 		Hint(shell.Command("sudo btrmesh restore %s --at %s --to %s", dest, previous.name, dest+".previous")).
 		Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", dest, previous.name))
@@ -64,7 +65,7 @@ func (b *Browser) sameAsLive(dest string, previous *snapshot) *control.Error {
 // checkDiffers looks at a request for the newest version of a path in its original place. It reports whether
 // the live share already has that version, and has never had another. If there is an earlier one, the user probably
 // wants it, so a request with Missing fails. Any other proceeds, so that a script can repeat it.
-func (t tree) checkDiffers(ctx context.Context, dest destination, req control.RestoreFile) (unchanged bool, err error) {
+func (t tree) checkDiffers(ctx context.Context, dest destination, req fileapi.RestoreFile) (unchanged bool, err error) {
 	h := t.history
 	if req.At != "" || !dest.Exists || !h.isOriginalPlace(dest) {
 		return false, nil

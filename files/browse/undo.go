@@ -11,7 +11,8 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // ErrNotSaved is the answer of Browser.Save for a path that no task takes snapshots of.
@@ -29,7 +30,7 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 		err = r.checkSaved()
 	}
 	if err == nil {
-		r.status.SavedSnapshot, err = save(ctx, control.UnescapePath(r.dest.name))
+		r.status.SavedSnapshot, err = save(ctx, shell.UnescapePath(r.dest.name))
 	}
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
@@ -39,7 +40,7 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 		r.warn("this cannot be undone, because the previous state was not saved: " + reason)
 		return nil
 	}
-	return control.Errorf(control.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
+	return problem.Errorf(problem.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
 		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
 }
 
@@ -49,7 +50,7 @@ func (r *restoring) checkSaved() error {
 	if r.browser.CheckSaved == nil {
 		return nil
 	}
-	root := control.UnescapePath(r.dest.name)
+	root := shell.UnescapePath(r.dest.name)
 	if err := r.browser.CheckSaved(root); err != nil || r.status.MissingOnly {
 		return err
 	}
@@ -59,7 +60,7 @@ func (r *restoring) checkSaved() error {
 		}
 		rel, _ := filetree.Rel(r.history.path, p.Path)
 		if err := r.browser.CheckSaved(path.Join(root, rel)); err != nil {
-			return fmt.Errorf("%s: %w", control.EscapePath(rel), err)
+			return fmt.Errorf("%s: %w", shell.EscapePath(rel), err)
 		}
 	}
 	return nil
@@ -89,7 +90,7 @@ func (r *restoring) saveBeforeRefill(ctx context.Context) error {
 	if err := r.saveDestination(ctx); err != nil || r.status.SavedSnapshot == "" {
 		return err
 	}
-	dir := r.browser.baseOf(control.UnescapePath(r.dest.name))
+	dir := r.browser.baseOf(shell.UnescapePath(r.dest.name))
 	for _, s := range r.browser.Shares {
 		if s.Dir == dir {
 			r.status.SavedShare = s.Name
@@ -121,7 +122,7 @@ func (r *restoring) saveResult(ctx context.Context) {
 	if r.status.SavedSnapshot == "" || ctx.Err() != nil {
 		return
 	}
-	if err := r.browser.SaveResult(ctx, control.UnescapePath(r.dest.name)); err != nil {
+	if err := r.browser.SaveResult(ctx, shell.UnescapePath(r.dest.name)); err != nil {
 		r.warn("the newest snapshot lacks the restored files until the next run: " + err.Error())
 	}
 }
@@ -146,7 +147,7 @@ func (r *restoring) withUndo(err error) error {
 	if r.status.SavedSnapshot == "" {
 		return err
 	}
-	return control.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, r.status.SavedSnapshot)
+	return problem.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, r.status.SavedSnapshot)
 }
 
 // isLive reports whether the live share has the requested path.

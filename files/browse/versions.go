@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/filetree"
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // maxCompared is the size of the largest file that Versions reads to tell two versions apart.
@@ -18,8 +18,8 @@ const maxCompared = 256 << 20
 type version []sighting
 
 // Versions lists each distinct version of a path once, newest first.
-func (b *Browser) Versions(ctx context.Context, req control.FileRequest) ([]control.FileVersion, error) {
-	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []control.FileVersion, _ error) {
+func (b *Browser) Versions(ctx context.Context, req fileapi.FileRequest) ([]fileapi.FileVersion, error) {
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []fileapi.FileVersion, _ error) {
 		_, all, err := h.locate(ctx, "")
 		if err != nil {
 			return nil, h.suggestNamesake(ctx, err, "", func(subject string) string {
@@ -110,13 +110,13 @@ func (h *history) digestLookalikes(ctx context.Context, groups []version) map[in
 	return digests
 }
 
-func (v version) describe() control.FileVersion {
+func (v version) describe() fileapi.FileVersion {
 	var holders []*holder
 	snapshots := map[*snapshot]bool{}
 	for _, s := range v {
 		holders, snapshots[s.snapshot] = append(holders, s.holder), true
 	}
-	described := control.FileVersion{
+	described := fileapi.FileVersion{
 		File: describeFile(v[0].Entry), FileSnapshot: v[0].snapshot.describe(),
 		FirstSeenAt: v[len(v)-1].snapshot.taken.UTC(), Snapshots: len(snapshots),
 	}

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // maxWords limits the words of a search.
@@ -21,9 +22,9 @@ type Words struct {
 
 // parseWords reads a user's text.
 func parseWords(text string) (Words, error) {
-	w := Words{Text: strings.Join(strings.Fields(control.UnescapePath(text)), " ")}
+	w := Words{Text: strings.Join(strings.Fields(shell.UnescapePath(text)), " ")}
 	if w.Text == "" || !w.isValid() {
-		return Words{}, control.Usage("a search needs between 1 and %d words.", maxWords)
+		return Words{}, problem.Usage("a search needs between 1 and %d words.", maxWords)
 	}
 	return w, nil
 }

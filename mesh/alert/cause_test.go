@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -134,7 +135,7 @@ func TestTeller_AddRejectsBadInputWithoutQuotingIt(t *testing.T) {
 		{Kind: "mail", To: "me@example.org", Server: "smtp://me@127.0.0.1"},
 		{Kind: "mail", To: "me@example.org", Server: "smtp://127.0.0.1", Password: "canary"},
 	} {
-		if _, _, err := teller.Add(req); err == nil || strings.Contains(control.AsError(err).Text(), "canary") {
+		if _, _, err := teller.Add(req); err == nil || strings.Contains(problem.AsError(err).Text(), "canary") {
 			t.Errorf("%+.60v: %v", req, err)
 		}
 	}

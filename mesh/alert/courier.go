@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/glossary"
 )
 
 const (
@@ -33,7 +32,7 @@ type courier struct {
 type pass struct {
 	ledger    *ledger
 	appliance string
-	names     glossary.Glossary
+	reword    func(string) string // may be nil; see Teller.Reword
 	link      string
 	isHeld    func(Message) bool // selects the messages that wait for the end of quiet hours or of a snooze
 	deadline  time.Time
@@ -89,8 +88,8 @@ func (c *courier) deliver(ctx context.Context, p pass, b batch) error {
 	if !m.Over {
 		m.Link = p.link
 	}
-	if c.channel.isReadByPeople() {
-		m.Text = p.names.ForTerminal(m.Text)
+	if c.channel.isReadByPeople() && p.reword != nil {
+		m.Text = p.reword(m.Text)
 	}
 	if err := c.send(ctx, m, p.deadline); err != nil {
 		c.failures[b.covers[0].id]++

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
@@ -103,7 +104,7 @@ func (t *Teller) Add(req control.AddAlertChannel) (added control.AlertChannel, i
 		return added, false, err
 	}
 	if err := checkAdded(c); err != nil {
-		return added, false, control.Usage("%v.", err).Hint("btrmesh alert add --help")
+		return added, false, problem.Usage("%v.", err).Hint("btrmesh alert add --help")
 	}
 	if err := CheckReport(c.Kind, cmp.Or(req.Report, control.ReportOff)); err != nil {
 		return added, false, err
@@ -145,10 +146,10 @@ func nameAmong(existing []state.AlertChannel, c state.AlertChannel) (name string
 		}
 	}
 	if taken[c.Name] {
-		return "", false, control.Usage("another channel has that name.").Hint("btrmesh alert list")
+		return "", false, problem.Usage("another channel has that name.").Hint("btrmesh alert list")
 	}
 	if len(existing) >= maxAdded {
-		return "", false, control.Usage("at most %d channels can be added.", maxAdded).Hint("btrmesh alert list")
+		return "", false, problem.Usage("at most %d channels can be added.", maxAdded).Hint("btrmesh alert list")
 	}
 	name = c.Name
 	for number := 1; name == "" || taken[name]; number++ {
@@ -164,7 +165,7 @@ func (t *Teller) channelNamed(name string) (control.AlertChannel, error) {
 	}
 	i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return c.Name == name })
 	if i < 0 {
-		return control.AlertChannel{}, control.Fail(control.CodeChannelNotFound)
+		return control.AlertChannel{}, problem.Fail(problem.CodeChannelNotFound)
 	}
 	return channels[i], nil
 }
@@ -176,7 +177,7 @@ func (t *Teller) Remove(req control.RemoveAlertChannel) (control.AlertChannel, e
 		return c, err
 	}
 	if c.Origin == control.ChannelInFile {
-		return c, control.Usage("%s is set in the configuration file.", c.Name).
+		return c, problem.Usage("%s is set in the configuration file.", c.Name).
 			Hint("delete alerts." + c.Kind + " there, then: sudo systemctl reload btrmesh")
 	}
 	return c, t.Store.Change(req.DryRun, func(tx *state.Tx) error {
@@ -194,10 +195,10 @@ func (t *Teller) Remove(req control.RemoveAlertChannel) (control.AlertChannel, e
 func CheckKind(kind string) error {
 	switch {
 	case kind == commandChannel:
-		return control.Usage("a command channel can be set only in the configuration file, because it runs a program as root.").
+		return problem.Usage("a command channel can be set only in the configuration file, because it runs a program as root.").
 			Hint("set alerts.command there, then: sudo systemctl reload btrmesh")
 	case !slices.Contains(Kinds(), kind):
-		return control.Usage("the kind of channel must be one of %s.", strings.Join(Kinds(), ", ")).Hint("btrmesh alert add --help")
+		return problem.Usage("the kind of channel must be one of %s.", strings.Join(Kinds(), ", ")).Hint("btrmesh alert add --help")
 	}
 	return nil
 }
@@ -208,9 +209,9 @@ func checkName(name string) error {
 	case name == "":
 		return nil
 	case len(name) > maxNameBytes, state.CheckTask(name) != nil, strings.HasPrefix(name, "-"):
-		return control.Usage("a channel's name has up to %d characters from A-Z a-z 0-9 _ . - and does not start with -.", maxNameBytes)
+		return problem.Usage("a channel's name has up to %d characters from A-Z a-z 0-9 _ . - and does not start with -.", maxNameBytes)
 	case name == commandChannel, slices.Contains(Kinds(), name):
-		return control.Usage("the name %s is reserved for the channel in the configuration file.", name)
+		return problem.Usage("the name %s is reserved for the channel in the configuration file.", name)
 	}
 	return nil
 }

@@ -2,14 +2,14 @@ package alert
 
 import (
 	"btrmesh/internal/machine/container"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 )
 
 // plain returns m without control characters, with which the name of a share could forge a line or drive a terminal.
 // In a container, its hints are those for the host.
 func (m Message) plain() Message {
-	m.Subject = control.Plain(m.Subject)
-	m.Text = control.Plain(m.Text)
+	m.Subject = shell.Plain(m.Subject)
+	m.Text = shell.Plain(m.Text)
 	m.Hints = plainLines(m.Hints)
 	for i, hint := range m.Hints {
 		m.Hints[i] = container.Hints(hint)
@@ -21,7 +21,7 @@ func (m Message) plain() Message {
 
 func plainLines(lines []string) (plain []string) {
 	for _, line := range lines {
-		plain = append(plain, control.Plain(line))
+		plain = append(plain, shell.Plain(line))
 	}
 	return plain
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
@@ -36,9 +37,9 @@ func CheckReport(kind, period string) error {
 	case period == control.ReportOff:
 		return nil
 	case period != control.ReportDaily && period != control.ReportWeekly:
-		return control.Usage("a report is daily, weekly or off.")
+		return problem.Usage("a report is daily, weekly or off.")
 	case kind == heartbeatChannel:
-		return control.Usage("a heartbeat carries no message, so it cannot get a report.")
+		return problem.Usage("a heartbeat carries no message, so it cannot get a report.")
 	}
 	return nil
 }

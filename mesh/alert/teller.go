@@ -10,7 +10,6 @@ import (
 
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/glossary"
 	"btrmesh/state"
 )
 
@@ -35,8 +34,8 @@ type Teller struct {
 	// Link, if not nil, returns the URL of the web UI for alerts, or "".
 	Link func() string
 
-	// Names, if not nil, returns the names in the mesh, with which alerts call vaults as their owner does.
-	Names func() glossary.Glossary
+	// Reword, if not nil, adapts the text of a message for the channels that people read.
+	Reword func(text string) string
 
 	// Summarize returns the content of a report. Only Report and ReportNow need it.
 	Summarize func(context.Context) (Summary, error)
@@ -138,10 +137,7 @@ func (t *Teller) runCouriers(ctx context.Context, c settings, isHeld func(Messag
 	})
 
 	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), isHeld: isHeld, deadline: time.Now().Add(passDuration), progress: notify}
-	p.names = glossary.Glossary{Self: p.appliance}
-	if t.Names != nil {
-		p.names = t.Names()
-	}
+	p.reword = t.Reword
 	if t.Link != nil {
 		p.link = t.Link()
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
@@ -64,13 +66,13 @@ func (a *API) RemoveAlertChannel(_ context.Context, req control.RemoveAlertChann
 func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (control.SnoozeChange, error) {
 	switch {
 	case req.Appliance != "" && req.Share != "":
-		return control.SnoozeChange{}, control.Usage("a snooze is for an appliance or for a share, not for both.")
+		return control.SnoozeChange{}, problem.Usage("a snooze is for an appliance or for a share, not for both.")
 	case req.End && req.Seconds != 0:
-		return control.SnoozeChange{}, control.Usage("ending a snooze takes no duration.")
+		return control.SnoozeChange{}, problem.Usage("ending a snooze takes no duration.")
 	case req.End:
 		return a.endSnoozes(req)
 	case req.Seconds <= 0 || req.Seconds > int64(warning.MaxSnooze/time.Second):
-		return control.SnoozeChange{}, control.Usage("a snooze lasts between one second and 365 days.")
+		return control.SnoozeChange{}, problem.Usage("a snooze lasts between one second and 365 days.")
 	}
 	length := time.Duration(req.Seconds) * time.Second
 	snooze := state.Snooze{Share: req.Share, Until: a.Now().Add(length).Truncate(time.Second)}
@@ -90,7 +92,7 @@ func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (contr
 	if err != nil {
 		return control.SnoozeChange{}, err
 	}
-	return control.SnoozeChange{Snoozes: started, Plan: req.Would("snooze %s for %s", started[0].Subject(), control.Duration(length))}, nil
+	return control.SnoozeChange{Snoozes: started, Plan: req.Would("snooze %s for %s", started[0].Subject(), quantity.Duration(length))}, nil
 }
 
 // checkMonitored returns an error unless an alert can name the share.
@@ -103,7 +105,7 @@ func (a *API) checkMonitored(ctx context.Context, share string) error {
 	hasGoal := slices.ContainsFunc(inv.Goals(), func(g inventory.Goal) bool { return g.Name == share })
 	hasCopy := slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool { return string(c.ID.Key) == share })
 	if !hasTask && !hasGoal && !hasCopy {
-		return control.Errorf(control.CodeShareNotFound, "no replicated share is called %q.", share).Hint("btrmesh status")
+		return problem.Errorf(problem.CodeShareNotFound, "no replicated share is called %q.", share).Hint("btrmesh status")
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -28,12 +29,12 @@ func (a *API) SetAlertReport(_ context.Context, req control.SetAlertReport) (con
 func (a *API) SendAlertReport(ctx context.Context, _ control.None) ([]string, error) {
 	delivered, err := a.teller().ReportNow(ctx)
 	if errors.Is(err, alert.ErrNoReports) {
-		return nil, control.Usage("%v.", err).Hint("sudo btrmesh alert report NAME weekly").Hint("btrmesh alert list")
+		return nil, problem.Usage("%v.", err).Hint("sudo btrmesh alert report NAME weekly").Hint("btrmesh alert list")
 	}
 	if err == nil {
 		return delivered, nil
 	}
-	failure := control.Errorf(control.CodeInternal, "the report failed: %v.", err).Hint("btrmesh alert list")
+	failure := problem.Errorf(problem.CodeInternal, "the report failed: %v.", err).Hint("btrmesh alert list")
 	if len(delivered) > 0 {
 		failure = failure.Fact("it was sent by %s", strings.Join(delivered, ", "))
 	}

@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
@@ -186,7 +187,7 @@ func (a *API) findPeer(tx *state.Tx, given string) (state.Peer, error) {
 	all := append([]certs.Member{{ID: a.Me, Name: a.Name()}}, a.Peers.Others()...)
 	i := slices.IndexFunc(all, func(m certs.Member) bool { return namedByID(m.ID.String(), given) })
 	if i < 0 {
-		name, err := control.Resolve("appliance", given, NamesOf(all))
+		name, err := problem.Resolve("appliance", given, NamesOf(all))
 		if err != nil {
 			return state.Peer{}, err
 		}

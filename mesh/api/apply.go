@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/manifest"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
@@ -44,8 +46,8 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: resolveEnds, Targets: a.resolveTargets}
 	result, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
 	if partial, ok := errors.AsType[*manifest.PartialError](err); ok {
-		done := control.Count(int64(partial.Done), "earlier change")
-		return control.Applied{}, control.AsError(partial.Err).Fact("%s applied; it is safe to apply the file again", done)
+		done := quantity.Count(int64(partial.Done), "earlier change")
+		return control.Applied{}, problem.AsError(partial.Err).Fact("%s applied; it is safe to apply the file again", done)
 	}
 	if err != nil {
 		return control.Applied{}, err

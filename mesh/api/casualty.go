@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/revert"
@@ -27,20 +29,20 @@ func (a *API) findCasualties(ctx context.Context) ([]revert.Casualty, error) {
 // offerCasualties adds the shares that a rollback leaves out although the incident has probably hit them.
 func offerCasualties(o *control.ShareOperation, result revert.Changes) {
 	if result.CasualtiesErr != nil {
-		o.Warnings = append(o.Warnings, "the shares without an alarm were not checked: "+control.AsError(result.CasualtiesErr).Msg)
+		o.Warnings = append(o.Warnings, "the shares without an alarm were not checked: "+problem.AsError(result.CasualtiesErr).Msg)
 	}
 	for _, c := range result.Casualties {
 		if c.Err != nil {
-			o.Warnings = append(o.Warnings, "the share "+c.Share+" has no alarm, but was not checked: "+control.AsError(c.Err).Msg)
+			o.Warnings = append(o.Warnings, "the share "+c.Share+" has no alarm, but was not checked: "+problem.AsError(c.Err).Msg)
 			continue
 		}
 		address := c.PoolName + ":" + c.Share
 		o.Offered = append(o.Offered, address)
 		change := fmt.Sprintf("in the share %s, %d of %s were also deleted or rewritten, too few for an alarm",
-			c.Share, c.Lost, control.Count(c.Files, "file"))
+			c.Share, c.Lost, quantity.Count(c.Files, "file"))
 		o.Warnings = append(o.Warnings, change+". If that was not your work, run: "+step.RollBack(address, c.Snapshot).String())
 		if c.PinErr != nil {
-			o.Warnings = append(o.Warnings, "snapshot "+c.Snapshot+" of "+c.Share+" was not pinned: "+control.AsError(c.PinErr).Msg)
+			o.Warnings = append(o.Warnings, "snapshot "+c.Snapshot+" of "+c.Share+" was not pinned: "+problem.AsError(c.PinErr).Msg)
 		}
 	}
 }

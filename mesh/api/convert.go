@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/convert"
 	"btrmesh/mesh/core/control"
 )
@@ -25,7 +26,7 @@ func (a *API) ConvertFolder(ctx context.Context, req control.ConvertFolder) (con
 	default:
 		done.Plan = req.Would("turn %s into the share %s", r.Path, r.Name)
 		done.Plan.Facts = []control.Fact{
-			{Name: "files", Text: control.Count(r.Files, "file") + "; the conversion needs no space for their data"},
+			{Name: "files", Text: quantity.Count(r.Files, "file") + "; the conversion needs no space for their data"},
 			{Name: "programs", Text: "those that keep one of its directories open must be restarted afterwards"},
 		}
 		if r.Outer != "" {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/coverage"
 	"btrmesh/mesh/facts/sharetree"
@@ -218,7 +219,7 @@ func (a *API) unselectableParts(ctx context.Context, p control.Policy) (sentence
 			}
 		}
 		if len(parts) > 0 {
-			sentences = append(sentences, control.Plain(s.Name+": "+btrfs.NestedWarning(parts)))
+			sentences = append(sentences, shell.Plain(s.Name+": "+btrfs.NestedWarning(parts)))
 		}
 	}
 	return sentences

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -26,7 +27,7 @@ func (a *API) destinationsBeside(shares []control.Share) []control.Destination {
 }
 
 // withDestinations puts the commands that use the existing places before the hints of e.
-func (a *API) withDestinations(ctx context.Context, e *control.Error) *control.Error {
+func (a *API) withDestinations(ctx context.Context, e *problem.Error) *problem.Error {
 	extended := *e
 	extended.Hints = append(say.ProtectHints(a.Destinations(ctx)), e.Hints...)
 	return &extended
@@ -69,9 +70,9 @@ func (a *API) firstStepNotes(st control.Status, hasPolicy bool) []control.Condit
 }
 
 // withFirstStep gives the error of an appliance without tasks the hints that lead to its first copy.
-func (a *API) withFirstStep(ctx context.Context, e *control.Error) *control.Error {
+func (a *API) withFirstStep(ctx context.Context, e *problem.Error) *problem.Error {
 	if blocking := a.blockingPools(); len(blocking) > 0 {
-		explained := control.Errorf(e.Code, "%s", e.Msg).Fact("%s", blocking[0].Problem)
+		explained := problem.Errorf(e.Code, "%s", e.Msg).Fact("%s", blocking[0].Problem)
 		explained.Hints = blocking[0].Hints
 		return explained
 	}
@@ -79,7 +80,7 @@ func (a *API) withFirstStep(ctx context.Context, e *control.Error) *control.Erro
 	if len(notes) == 0 {
 		return a.withFolderNote(ctx, a.withDestinations(ctx, e))
 	}
-	explained := control.Errorf(e.Code, "%s", notes[0].Text)
+	explained := problem.Errorf(e.Code, "%s", notes[0].Text)
 	explained.Hints = notes[0].Hints
 	return explained
 }

@@ -10,10 +10,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
@@ -114,7 +114,7 @@ func (a *API) mountPoint(given string) (string, error) {
 }
 
 func errSilentDisk(path string) error {
-	return control.Errorf(control.CodePoolAbsent, "the file system at %s does not answer.", path)
+	return problem.Errorf(problem.CodePoolAbsent, "the file system at %s does not answer.", path)
 }
 
 // DiskContents says what a directory holds. Any other location holds nothing.
@@ -127,7 +127,7 @@ func (a *API) DiskContents(ctx context.Context, location string) (ondisk.Content
 	case errors.Is(err, stall.ErrSilent):
 		return ondisk.Contents{}, errSilentDisk(location)
 	case err != nil:
-		return ondisk.Contents{}, control.Errorf(control.CodePoolAbsent, "%s cannot be read: %.300s.", location, err)
+		return ondisk.Contents{}, problem.Errorf(problem.CodePoolAbsent, "%s cannot be read: %.300s.", location, err)
 	}
 	return found, nil
 }
@@ -144,7 +144,7 @@ func (a *API) vaultToRead(ctx context.Context, at vaultpool.Location) (vaultpool
 	case len(found.Vaults) == 1:
 		return vaultpool.Location(found.Vaults[0].Dir), nil
 	}
-	e := control.Errorf(control.CodeVaultNotFound, "%s holds several vaults. Name the one on the recovery sheet.", at)
+	e := problem.Errorf(problem.CodeVaultNotFound, "%s holds several vaults. Name the one on the recovery sheet.", at)
 	for _, dir := range found.Dirs() {
 		e = e.Hint(step.RecoverFrom(dir).String())
 	}

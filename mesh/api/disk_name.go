@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -77,7 +78,7 @@ func (a *API) sameNameNotes(isSelected func(pool string) bool) (notes []control.
 func (a *API) returnedDiskNotes(tasks []control.Task) ([]control.Condition, error) {
 	return a.sameNameNotes(func(pool string) bool {
 		return slices.ContainsFunc(tasks, func(t control.Task) bool {
-			return t.Target == a.Name() && t.TargetPool == pool && t.Code == control.CodeNoCommonSnapshot
+			return t.Target == a.Name() && t.TargetPool == pool && t.Code == problem.CodeNoCommonSnapshot
 		})
 	})
 }

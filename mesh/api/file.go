@@ -6,62 +6,64 @@ import (
 	"slices"
 
 	"btrmesh/files/browse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
 )
 
 // FileSnapshots lists the snapshots of a share in all locations, newest first.
-func (a *API) FileSnapshots(ctx context.Context, req control.FileRequest) ([]control.FileSnapshot, error) {
+func (a *API) FileSnapshots(ctx context.Context, req fileapi.FileRequest) ([]fileapi.FileSnapshot, error) {
 	return askBrowser(ctx, a, (*browse.Browser).Snapshots, req)
 }
 
 // FileVersions lists each distinct version of a path, newest first.
-func (a *API) FileVersions(ctx context.Context, req control.FileRequest) ([]control.FileVersion, error) {
+func (a *API) FileVersions(ctx context.Context, req fileapi.FileRequest) ([]fileapi.FileVersion, error) {
 	return askBrowser(ctx, a, (*browse.Browser).Versions, req)
 }
 
 // ListFiles returns one page of a directory in a snapshot, or of its deleted entries.
-func (a *API) ListFiles(ctx context.Context, req control.ListFiles) (control.FileList, error) {
+func (a *API) ListFiles(ctx context.Context, req fileapi.ListFiles) (fileapi.FileList, error) {
 	return askBrowser(ctx, a, (*browse.Browser).List, req)
 }
 
 // FindFiles returns one page of the paths that match a pattern in any snapshot.
-func (a *API) FindFiles(ctx context.Context, req control.FindFiles) (control.FileList, error) {
+func (a *API) FindFiles(ctx context.Context, req fileapi.FindFiles) (fileapi.FileList, error) {
 	return askBrowser(ctx, a, (*browse.Browser).Find, req)
 }
 
 // SearchFiles finds words in all snapshots of all shares, and sends the matches of each share as they are found.
-func (a *API) SearchFiles(ctx context.Context, req control.SearchFiles, send func(control.FoundFiles) error) error {
+func (a *API) SearchFiles(ctx context.Context, req fileapi.SearchFiles, send func(fileapi.FoundFiles) error) error {
 	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.Search(ctx, req, send) })
 }
 
 // RecentDeletions is like SearchFiles for the paths that were recently deleted or moved.
-func (a *API) RecentDeletions(ctx context.Context, req control.ListDeletions, send func(control.FoundFiles) error) error {
+func (a *API) RecentDeletions(ctx context.Context, req fileapi.ListDeletions, send func(fileapi.FoundFiles) error) error {
 	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.RecentDeletions(ctx, req, send) })
 }
 
 // DiffSnapshots returns one page of the changes between two snapshots.
-func (a *API) DiffSnapshots(ctx context.Context, req control.DiffSnapshots) (control.SnapshotDiff, error) {
+func (a *API) DiffSnapshots(ctx context.Context, req fileapi.DiffSnapshots) (fileapi.SnapshotDiff, error) {
 	return askBrowser(ctx, a, (*browse.Browser).Diff, req)
 }
 
 // RestoreFile restores a file or directory and sends the plan, the progress and the result.
 // Cancelling ctx abandons the restore and leaves the destination unchanged.
-func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+func (a *API) RestoreFile(ctx context.Context, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
 	return a.restoreFile(ctx, req, nil, send)
 }
 
 // restoreFile performs req, which may be one of a batch.
 func (a *API) restoreFile(
-	ctx context.Context, req control.RestoreFile, batch []control.RestoreFile, send func(control.FileRestore) error,
+	ctx context.Context, req fileapi.RestoreFile, batch []fileapi.RestoreFile, send func(fileapi.FileRestore) error,
 ) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error {
 		b.Batch = batch
-		return b.Restore(ctx, req, func(r control.FileRestore) error {
-			r.Warnings = slices.Concat(r.Warnings, a.mountsBelow(control.UnescapePath(r.To)))
+		return b.Restore(ctx, req, func(r fileapi.FileRestore) error {
+			r.Warnings = slices.Concat(r.Warnings, a.mountsBelow(shell.UnescapePath(r.To)))
 			if r.Done {
-				r.Warnings = append(r.Warnings, a.wrongMountsOf(ctx, control.UnescapePath(r.To))...)
+				r.Warnings = append(r.Warnings, a.wrongMountsOf(ctx, shell.UnescapePath(r.To))...)
 				a.Log.Info("file restored", "to", r.To, "snapshot", r.Snapshot, "from", r.Locations, "warnings", r.Warnings)
 			}
 			return send(r)
@@ -72,21 +74,21 @@ func (a *API) restoreFile(
 // RestoreFiles performs several restores in order, and passes over those that would overwrite a file without
 // permission. It stops at any other error, and then also returns what it has done. progress receives the total of
 // restored bytes.
-func (a *API) RestoreFiles(ctx context.Context, reqs []control.RestoreFile, progress func(doneBytes int64)) (control.FileRestores, error) {
-	restore := func(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+func (a *API) RestoreFiles(ctx context.Context, reqs []fileapi.RestoreFile, progress func(doneBytes int64)) (fileapi.FileRestores, error) {
+	restore := func(ctx context.Context, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
 		return a.restoreFile(ctx, req, reqs, send)
 	}
 	return restoreInOrder(ctx, restore, reqs, progress)
 }
 
-type restoreFunc func(context.Context, control.RestoreFile, func(control.FileRestore) error) error
+type restoreFunc func(context.Context, fileapi.RestoreFile, func(fileapi.FileRestore) error) error
 
-func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []control.RestoreFile, progress func(int64)) (control.FileRestores, error) {
-	var result control.FileRestores
+func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []fileapi.RestoreFile, progress func(int64)) (fileapi.FileRestores, error) {
+	var result fileapi.FileRestores
 	var doneBytes int64
 	for _, req := range reqs {
-		var last *control.FileRestore
-		err := restore(ctx, req, func(r control.FileRestore) error {
+		var last *fileapi.FileRestore
+		err := restore(ctx, req, func(r fileapi.FileRestore) error {
 			progress(doneBytes + r.DoneBytes)
 			last = &r
 			return nil
@@ -95,7 +97,7 @@ func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []control.Res
 		case err == nil:
 			doneBytes += last.DoneBytes
 			result.Restored = append(result.Restored, *last)
-		case control.AsError(err).Code == control.CodeFileExists:
+		case problem.AsError(err).Code == problem.CodeFileExists:
 			result.Existing = append(result.Existing, req.Path)
 		default:
 			result.Unfinished = last
@@ -106,7 +108,7 @@ func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []control.Res
 }
 
 // DownloadFile streams a file or an archive. Pass it to control.ServeDownload.
-func (a *API) DownloadFile(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
+func (a *API) DownloadFile(ctx context.Context, req fileapi.DownloadFile, start func(fileapi.Attachment) io.Writer) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error { return b.Download(ctx, req, start) })
 }

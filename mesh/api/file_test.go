@@ -6,21 +6,21 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
 )
 
 func TestRestoreFiles_KeepsItsResultsWhenCancelled(t *testing.T) {
-	restore := func(_ context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+	restore := func(_ context.Context, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
 		switch req.Path {
 		case "exists":
 			return fail.FileExists(req.Path)
 		case "cancelled":
-			return errors.Join(send(control.FileRestore{To: req.Path, DoneBytes: 2, SavedSnapshot: "saved"}), context.Canceled)
+			return errors.Join(send(fileapi.FileRestore{To: req.Path, DoneBytes: 2, SavedSnapshot: "saved"}), context.Canceled)
 		}
-		return send(control.FileRestore{To: req.Path, DoneBytes: 5, Done: true})
+		return send(fileapi.FileRestore{To: req.Path, DoneBytes: 5, Done: true})
 	}
-	reqs := []control.RestoreFile{{Path: "first"}, {Path: "exists"}, {Path: "cancelled"}, {Path: "last"}}
+	reqs := []fileapi.RestoreFile{{Path: "first"}, {Path: "exists"}, {Path: "cancelled"}, {Path: "last"}}
 	var doneBytes int64
 	result, err := restoreInOrder(t.Context(), restore, reqs, func(n int64) { doneBytes = n })
 	if !errors.Is(err, context.Canceled) || doneBytes != 7 {

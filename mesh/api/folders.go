@@ -7,6 +7,8 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/foldersize"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
@@ -14,12 +16,12 @@ import (
 
 // MeasureFolders sends the progress of measuring a folder, and then its largest subfolders.
 func (a *API) MeasureFolders(ctx context.Context, req control.MeasureFolders, send func(control.FolderSizes) error) error {
-	folder := path.Clean(control.UnescapePath(req.Folder))
+	folder := path.Clean(shell.UnescapePath(req.Folder))
 	switch {
 	case req.Share == "":
-		return control.Usage("name the share whose folders to measure.")
+		return problem.Usage("name the share whose folders to measure.")
 	case !filetree.ValidPath(folder):
-		return control.Usage("%q is not a path relative to the top of the share.", req.Folder)
+		return problem.Usage("%q is not a path relative to the top of the share.", req.Folder)
 	}
 	pool, share, err := a.FindShare(ctx, req.Share)
 	if err != nil {
@@ -33,7 +35,7 @@ func (a *API) MeasureFolders(ctx context.Context, req control.MeasureFolders, se
 		return send(showFolders(space.Folders{Listing: foldersize.Listing{Path: folder, Size: progress.Size()}}))
 	})
 	if errors.Is(err, foldersize.ErrNoFolder) {
-		return control.Errorf(control.CodeFileNotFound, "share %s has no folder %s.", share.Name, control.EscapePath(folder)).
+		return problem.Errorf(problem.CodeFileNotFound, "share %s has no folder %s.", share.Name, shell.EscapePath(folder)).
 			Fact("symbolic links and mounts are not followed")
 	}
 	if err != nil {
@@ -44,18 +46,18 @@ func (a *API) MeasureFolders(ctx context.Context, req control.MeasureFolders, se
 
 // KnownFolders returns the last measurement of a folder in the share at a path, or false. It reads no disk.
 func (a *API) KnownFolders(sharePath, folder string) (control.FolderSizes, bool) {
-	found, isKnown := a.svc.Space.KnownFolders(sharePath, control.UnescapePath(folder))
+	found, isKnown := a.svc.Space.KnownFolders(sharePath, shell.UnescapePath(folder))
 	return showFolders(found), isKnown
 }
 
 func showFolders(f space.Folders) control.FolderSizes {
 	shown := control.FolderSizes{
-		Folder: control.EscapePath(f.Path), Total: control.FileSum(f.Size), MeasuredAt: f.At, Largest: []control.FolderSize{},
+		Folder: shell.EscapePath(f.Path), Total: control.FileSum(f.Size), MeasuredAt: f.At, Largest: []control.FolderSize{},
 		Smaller: control.FileSum(f.Smaller), SmallerFolders: f.SmallerFolders, Direct: control.FileSum(f.Direct),
 	}
 	for _, sub := range f.Largest {
 		shown.Largest = append(shown.Largest, control.FolderSize{
-			FileSum: control.FileSum(sub.Size), Path: control.EscapePath(path.Join(f.Path, sub.Name)), HasSubfolders: sub.HasSubfolders,
+			FileSum: control.FileSum(sub.Size), Path: shell.EscapePath(path.Join(f.Path, sub.Name)), HasSubfolders: sub.HasSubfolders,
 		})
 	}
 	return shown

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -95,7 +97,7 @@ func (a *API) needTCP(who string) error {
 	if a.Net.HasTCP() {
 		return nil
 	}
-	return control.Errorf(control.CodePortTaken, "%s needs TCP port %d, on which this daemon could not listen. Free the port, and restart the daemon.",
+	return problem.Errorf(problem.CodePortTaken, "%s needs TCP port %d, on which this daemon could not listen. Free the port, and restart the daemon.",
 		who, a.Peers.Port)
 }
 
@@ -114,7 +116,7 @@ func (a *API) SwitchGateway(_ context.Context, req control.SwitchGateway) (contr
 		return a.gatewayChange("", req.Would("turn the gateway off, and close the connections that it carries")), nil
 	}
 	limit := *cmp.Or(req.LimitBytesPerSecond, new(a.svc.Gateways.Settings().LimitBytes))
-	return a.gatewayChange("", req.Would("turn the gateway on; bandwidth limit: %s", control.IEC.Limit(limit))), nil
+	return a.gatewayChange("", req.Would("turn the gateway on; bandwidth limit: %s", quantity.IEC.Limit(limit))), nil
 }
 
 // InviteToGateway creates a code for one appliance outside the mesh. The code is never stored.
@@ -168,15 +170,15 @@ func explainUse(err error, host string) error {
 	other, isOther := errors.AsType[*certs.MismatchError](err)
 	switch {
 	case errors.Is(err, gateway.ErrBadInvite):
-		return control.Errorf(control.CodeInviteRefused, "the gateway at %s does not accept this code. It is used, revoked or expired.", host).
+		return problem.Errorf(problem.CodeInviteRefused, "the gateway at %s does not accept this code. It is used, revoked or expired.", host).
 			Hint("on the gateway: sudo btrmesh gateway invite")
 	case isOther:
-		return control.Errorf(control.CodeInviteMismatch, "%s is not the gateway that made this code: its ID is %s, not %s.",
+		return problem.Errorf(problem.CodeInviteMismatch, "%s is not the gateway that made this code: its ID is %s, not %s.",
 			host, other.Shown.Short(), other.Want)
 	case isSilent && silent.IsClosed():
-		return control.Errorf(control.CodeGatewayOff, "%s is not a gateway.", host).Hint("on the gateway: sudo btrmesh gateway on")
+		return problem.Errorf(problem.CodeGatewayOff, "%s is not a gateway.", host).Hint("on the gateway: sudo btrmesh gateway on")
 	case isSilent || gateway.IsRefusal(err):
-		return control.Errorf(control.CodePeerUnreachable, "the gateway cannot be used: %s.", apiview.GatewayProblem(err))
+		return problem.Errorf(problem.CodePeerUnreachable, "the gateway cannot be used: %s.", apiview.GatewayProblem(err))
 	}
 	return err
 }

@@ -7,9 +7,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state"
@@ -38,7 +39,7 @@ func (a *API) ForgetPool(ctx context.Context, req control.ForgetPool) (control.F
 	if !req.DryRun || done.Unchanged {
 		return done, nil
 	}
-	done.Plan = req.Would("forget pool %s, and archive %s", req.Pool, control.Count(int64(len(g.Archived)), "task"))
+	done.Plan = req.Would("forget pool %s, and archive %s", req.Pool, quantity.Count(int64(len(g.Archived)), "task"))
 	if hasShares {
 		done.Plan.Facts = []control.Fact{
 			{Name: "shares", Text: btrfs.Some(done.Shares)},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -58,7 +59,7 @@ func (a *API) grantee(given string, allMembers bool) (state.Peer, error) {
 	case !allMembers:
 		return a.otherPeer(given)
 	case given != "":
-		return state.Peer{}, control.Usage("give either an appliance or --all-members.")
+		return state.Peer{}, problem.Usage("give either an appliance or --all-members.")
 	}
 	return state.Peer{Name: control.AllMembers}, nil
 }
@@ -109,7 +110,7 @@ func termsOf(req control.AllowPool) (pooladmin.Terms, error) {
 		case control.GrantGuard:
 			terms.GuardPercent = new(int64)
 		default:
-			return pooladmin.Terms{}, control.Usage("cannot clear %q: the limits are quota, shares, min_keep and guard.", limit)
+			return pooladmin.Terms{}, problem.Usage("cannot clear %q: the limits are quota, shares, min_keep and guard.", limit)
 		}
 	}
 	if req.QuotaBytes != 0 {

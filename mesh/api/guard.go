@@ -9,6 +9,8 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
@@ -51,7 +53,7 @@ func (a *API) SetGuard(ctx context.Context, req control.SetGuard) (control.Guard
 		Acknowledged: change.Snapshots, Unchanged: change.Unchanged && !endedRoutine, EndedRoutine: endedRoutine,
 	}
 	shown.Plan = req.Would("set the guard of %s to %s and acknowledge %s", subject.Name, shown.Guard,
-		control.Count(int64(len(change.Snapshots)), "mass change"))
+		quantity.Count(int64(len(change.Snapshots)), "mass change"))
 	switch {
 	case endedRoutine && req.DryRun:
 		shown.Plan = req.Would("set the guard of %s to %s, so that its routine changes raise the alarm again", subject.Name, shown.Guard)
@@ -64,7 +66,7 @@ func (a *API) SetGuard(ctx context.Context, req control.SetGuard) (control.Guard
 // findGuarded resolves a local replica, or else a local share that has a task.
 func (a *API) findGuarded(ctx context.Context, given string) (snapshots.Subject, error) {
 	r, replicaErr := a.findReplica(ctx, given)
-	if replicaErr == nil || control.AsError(replicaErr).Code != control.CodeReplicaNotFound {
+	if replicaErr == nil || problem.AsError(replicaErr).Code != problem.CodeReplicaNotFound {
 		return snapshots.OfReplica(r), replicaErr
 	}
 	share, err := a.findSubject(ctx, given)
@@ -165,7 +167,7 @@ func (a *API) checkNoneAway(inv *inventory.Inventory, isWanted func(source certs
 	for _, c := range inv.Copies() {
 		if c.ID.Holder == a.Me && c.Offline && hasAlarm(c.Alarms, model.AbandonedBranch) && isWanted(c.ID.Source, string(c.ID.Key)) {
 			place := a.svc.View.Place(c)
-			return control.Errorf(control.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", place).
+			return problem.Errorf(problem.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", place).
 				Hint(advice.GiveUp(c.PoolName).String())
 		}
 	}
@@ -218,13 +220,13 @@ func hasAlarm(alarms []model.Alarm, kind model.AlarmKind) bool {
 // alarmFilter returns a function that reports whether a request includes a share of a source.
 func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share string) bool, error) {
 	if len(req.Shares) > maxNamedShares {
-		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
+		return nil, problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
 	if req.Routine && req.NewerWork {
-		return nil, control.Usage("--routine cannot be used with --newer-work.")
+		return nil, problem.Usage("--routine cannot be used with --newer-work.")
 	}
 	if req.Routine && len(req.Shares) == 0 {
-		return nil, control.Usage("--routine needs the name of a share.").Hint("btrmesh status")
+		return nil, problem.Usage("--routine needs the name of a share.").Hint("btrmesh status")
 	}
 	var from certs.ID
 	if req.From != "" {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/hosting"
 	"btrmesh/mesh/core/control"
 )
@@ -40,7 +42,7 @@ func (a *API) showGuest(g hosting.Guest) control.Guest {
 }
 
 func describeTerms(g hosting.Guest) string {
-	return fmt.Sprintf("a quota of %s, and keep its deleted files for %s", control.IEC.Size(g.QuotaBytes), control.Duration(g.MinKeep))
+	return fmt.Sprintf("a quota of %s, and keep its deleted files for %s", quantity.IEC.Size(g.QuotaBytes), quantity.Duration(g.MinKeep))
 }
 
 func termsWarnings(g hosting.Guest) (warnings []string) {
@@ -80,7 +82,7 @@ func (a *API) HostVault(ctx context.Context, req control.HostVault) (control.Gue
 // LimitGuest changes the terms of a guest.
 func (a *API) LimitGuest(ctx context.Context, req control.LimitGuest) (control.GuestChange, error) {
 	if req.QuotaBytes == nil && req.MinKeepSeconds == nil {
-		return control.GuestChange{}, control.Usage("give --quota, --min-keep or both.")
+		return control.GuestChange{}, problem.Usage("give --quota, --min-keep or both.")
 	}
 	g, err := a.svc.Hosting.Limit(ctx, req.Guest, hosting.Terms{QuotaBytes: req.QuotaBytes, MinKeepSeconds: req.MinKeepSeconds}, req.DryRun)
 	if err != nil {

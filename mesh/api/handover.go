@@ -8,7 +8,6 @@ import (
 	"btrmesh/internal/machine/openfiles"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state"
 )
@@ -89,7 +88,7 @@ func (a *API) planHandover(ctx context.Context, task string) (tasks.Handover, er
 func (a *API) beginHandover(ctx context.Context, t state.Task, dry control.Dry, watch func(string, uint64) error) (tasks.Handover, error) {
 	h, err := a.svc.Tasks.HandOver(ctx, t, dry.DryRun, watch)
 	if failed, ok := errors.AsType[*tasks.RunError](err); ok {
-		return tasks.Handover{}, fail.OfRun(a.svc.View.Run(failed.Run))
+		return tasks.Handover{}, control.RunError(a.svc.View.Run(failed.Run))
 	}
 	return h, err
 }

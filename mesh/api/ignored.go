@@ -7,6 +7,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/manifest"
 	"btrmesh/mesh/commands/policy"
@@ -99,7 +101,7 @@ func (a *API) withIgnored(ctx context.Context, change control.TaskChange, t stat
 	change.Ignored = p.files
 	change.Caveats = append(change.Caveats, p.caveats...)
 	if change.Plan != nil {
-		change.Plan.Facts = append(change.Plan.Facts, say.IgnoredFiles(p.files, control.IEC.Size)...)
+		change.Plan.Facts = append(change.Plan.Facts, say.IgnoredFiles(p.files, quantity.IEC.Size)...)
 	}
 	return change
 }
@@ -126,7 +128,7 @@ func (a *API) previewIgnoredBy(ctx context.Context, c *policy.Change, set task.P
 func (a *API) appliedIgnoreCaveats(ctx context.Context, c manifest.Change, dry bool) (caveats []string) {
 	affected, err := a.tasksWithNewPatterns(ctx, c, dry)
 	if err != nil { // in a dry run, a policy may depend on an earlier table
-		return []string{"the files that policy " + c.Policy.Name + " ignores were not counted: " + control.AsError(err).Msg}
+		return []string{"the files that policy " + c.Policy.Name + " ignores were not counted: " + problem.AsError(err).Msg}
 	}
 	for len(affected) > 0 { // exceptions have their own patterns
 		filter := affected[0].Filter()

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/manifest"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/ignored"
 	"btrmesh/state/task"
 )
@@ -21,14 +21,14 @@ func (a *API) bindIgnored(ctx context.Context, set *task.Patch) (caveats []strin
 	}
 	patterns, err := ignore.Parse(*set.Ignore)
 	if err != nil {
-		return nil, control.Usage("cannot ignore these files: %v.", err)
+		return nil, problem.Usage("cannot ignore these files: %v.", err)
 	}
 	bound, err := ignored.Bind(ctx, a.Store, a.Engine.Pools, patterns)
 	if err != nil {
 		return nil, err
 	}
 	if size := len(bound.Patterns) + len(bound.Bindings); size > ignored.MaxBoundBytes {
-		return nil, control.Usage("cannot ignore these files: the patterns name too many shares.").
+		return nil, problem.Usage("cannot ignore these files: the patterns name too many shares.").
 			Fact("a wildcard names several at once, as in /tank/*/cache")
 	}
 	set.Ignore = new(string(bound.Patterns))
@@ -80,7 +80,7 @@ func (a *API) bindIgnoredIn(ctx context.Context, m *manifest.Manifest) error {
 }
 
 func describeFinding(f ignored.Finding) string {
-	others := control.Plain(strings.Join(f.Others, ", "))
+	others := shell.Plain(strings.Join(f.Others, ", "))
 	effect := "leaves out"
 	if ignore.RuleOf(f.Pattern).IsException {
 		effect = "keeps"

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/files/foldersize"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/ignored"
 	"btrmesh/mesh/text/say"
@@ -42,7 +43,7 @@ func ruleOf(pattern string, index int, all []countedSubvolume) control.IgnoreRul
 			Pool: s.pool, Share: s.name, Files: match.Files, Bytes: match.Bytes, Folders: []string{}, MoreFolders: match.MoreFolders,
 		}
 		for _, folder := range match.Folders {
-			in.Folders = append(in.Folders, control.EscapePath(folder))
+			in.Folders = append(in.Folders, shell.EscapePath(folder))
 		}
 		shares = append(shares, in)
 		rule.Files += match.Files

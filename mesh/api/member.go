@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -82,7 +83,7 @@ func (a *API) SetLimit(_ context.Context, req control.SetLimit) (control.LineCha
 		return control.LineChange{}, err
 	}
 	return a.showLineChange(done, req.Would("set the bandwidth limit for %s to %s instead of %s",
-		peer.Name, control.IEC.Limit(done.New.LimitBytes), control.IEC.Limit(done.Old.LimitBytes))), nil
+		peer.Name, quantity.IEC.Limit(done.New.LimitBytes), quantity.IEC.Limit(done.Old.LimitBytes))), nil
 }
 
 // showLineChange renders a change of the transfer settings. dryRun is nil for a real one.

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"btrmesh/files/browse"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -17,7 +19,6 @@ import (
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/rollback"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/sharetree"
@@ -34,11 +35,11 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	modes := slices.DeleteFunc([]bool{req.To != "", req.BeforeAlarm, req.Undo, req.Resume}, func(set bool) bool { return !set })
 	switch {
 	case len(modes) != 1:
-		return control.Usage("choose the state to return to with one of --to, --before-alarm, --undo and --resume.")
+		return problem.Usage("choose the state to return to with one of --to, --before-alarm, --undo and --resume.")
 	case req.Exact && req.To == "":
-		return control.Usage("--exact needs --to.")
+		return problem.Usage("--exact needs --to.")
 	case len(req.Shares) == 0 && !req.BeforeAlarm:
-		return control.Usage("name the shares or folders to roll back.")
+		return problem.Usage("name the shares or folders to roll back.")
 	}
 	to, err := a.selectorOf(req.To)
 	if err != nil {
@@ -57,7 +58,7 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 		if warning := browse.FutureWarning(req.To, a.Now().In(a.Zone())); warning != "" {
 			o.Warnings = append(o.Warnings, warning)
 		}
-		if o.Error != nil && o.Error.Code == control.CodePartMissing {
+		if o.Error != nil && o.Error.Code == problem.CodePartMissing {
 			o.Error.Facts = slices.DeleteFunc(slices.Clone(o.Error.Facts), func(fact string) bool { return fact == fail.LeavesPartsEmpty })
 			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
 		}
@@ -95,7 +96,7 @@ func (a *API) changedInPlace(ctx context.Context, changes []control.ShareChange)
 // findTargets resolves the names of local shares. A share that was deleted is found through its tasks.
 func (a *API) findTargets(ctx context.Context, names []string) ([]revert.Target, error) {
 	if len(names) > maxNamedShares {
-		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
+		return nil, problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
 	all, err := state.Read(a.Store, (*state.Tx).Tasks)
 	if err != nil {
@@ -112,7 +113,7 @@ func (a *API) findTargets(ctx context.Context, names []string) ([]revert.Target,
 			isNamed := t.Share == name || t.PoolName+":"+t.Share == name
 			return isNamed && t.Phase != task.Archived && lifecycle.KindOf(t).OfShare()
 		})
-		if i < 0 || control.AsError(err).Code == control.CodeAmbiguous {
+		if i < 0 || problem.AsError(err).Code == problem.CodeAmbiguous {
 			return nil, a.explainForeignShare(ctx, name, err)
 		}
 		targets = append(targets, revert.Target{Pool: all[i].Pool, PoolName: all[i].PoolName, Share: all[i].Share})
@@ -122,7 +123,7 @@ func (a *API) findTargets(ctx context.Context, names []string) ([]revert.Target,
 
 // explainForeignShare adds to notFound that the share belongs to another appliance, if it does.
 func (a *API) explainForeignShare(ctx context.Context, name string, notFound error) error {
-	if e := control.AsError(notFound); e.Code == control.CodeShareNotFound {
+	if e := problem.AsError(notFound); e.Code == problem.CodeShareNotFound {
 		if sources, err := a.sourcesOf(ctx, []string{name}); err == nil && len(sources) == 1 {
 			return e.Fact("%s keeps only a copy of it; run this command on %s", a.Name(), sources[0].Name)
 		}
@@ -150,9 +151,9 @@ func (a *API) sourcesOf(ctx context.Context, shares []string) ([]state.Peer, err
 func checkSelection(shares []string, all bool) error {
 	switch {
 	case all == (len(shares) > 0):
-		return control.Usage("either name the shares or give --all.")
+		return problem.Usage("either name the shares or give --all.")
 	case len(shares) > maxNamedShares:
-		return control.Usage("at most %d shares can be named.", maxNamedShares)
+		return problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
 	return nil
 }
@@ -242,7 +243,7 @@ func (a *API) findSource(ctx context.Context, given string, shares []string) (st
 	case given != "":
 		return a.otherPeer(given)
 	}
-	e := control.Usage("name the appliance that has the shares now with --from.")
+	e := problem.Usage("name the appliance that has the shares now with --from.")
 	for _, source := range sources {
 		e = e.Fact("%s has replicas here", source.Name)
 	}
@@ -255,7 +256,7 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 		return err
 	}
 	if req.To == "" {
-		return control.Usage("name the appliance that takes over with --to.")
+		return problem.Usage("name the appliance that takes over with --to.")
 	}
 	target, err := a.otherPeer(req.To)
 	if err != nil {

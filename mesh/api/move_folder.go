@@ -5,14 +5,14 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 )
 
 // findRollbackTargets is like findTargets, but also accepts folders in shares.
 func (a *API) findRollbackTargets(ctx context.Context, names []string) ([]revert.Target, error) {
 	if len(names) > maxNamedShares {
-		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
+		return nil, problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
 	var targets []revert.Target
 	for _, name := range names {
@@ -30,7 +30,7 @@ func (a *API) findRollbackTargets(ctx context.Context, names []string) ([]revert
 }
 
 func isNoShare(err error) bool {
-	return err != nil && slices.Contains([]string{control.CodeShareNotFound, control.CodeNotASubvolume}, control.AsError(err).Code)
+	return err != nil && slices.Contains([]string{problem.CodeShareNotFound, problem.CodeNotASubvolume}, problem.AsError(err).Code)
 }
 
 // findFolder finds the innermost live share around a path, which may have been deleted. Without one, it returns notFound.
@@ -44,7 +44,7 @@ func (a *API) findFolder(ctx context.Context, name string, notFound error) (reve
 		switch pool, share, err := a.FindShare(ctx, dir); {
 		case err == nil:
 			return revert.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name, Folder: name[len(dir)+1:]}, nil
-		case control.AsError(err).Code == control.CodeAmbiguous:
+		case problem.AsError(err).Code == problem.CodeAmbiguous:
 			return revert.Target{}, err
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 )
 
 // describeMoveNotice is describeNotice for the kinds that belong to a rollback, handover, failover or failback.
@@ -30,10 +30,10 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 	case restore.WritesPinned:
 		return "programs wrote to restored files meanwhile; their versions are pinned as snapshot " + strings.Join(n.Names, ", "), true
 	case restore.WritesLeft:
-		return "these stay as programs saved or deleted them meanwhile: " + control.EscapePath(btrfs.Some(n.Names)), true
+		return "these stay as programs saved or deleted them meanwhile: " + shell.EscapePath(btrfs.Some(n.Names)), true
 	case restore.ChangedSinceRollback:
 		return fmt.Sprintf("%s of %s changed during or after its rollback, too few for a mass change. To discard that as well, run: ",
-			control.Count(int64(n.Count), "file"), subject) + step.RollBack(subject, n.Snapshot).String(), true
+			quantity.Count(int64(n.Count), "file"), subject) + step.RollBack(subject, n.Snapshot).String(), true
 	case restore.UnjudgedSnapshot:
 		return fmt.Sprintf("snapshot %s of %s is newer and may also precede the mass change; if it is intact, choose it with --to",
 			n.Snapshot, subject), true
@@ -48,7 +48,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 			strings.Join(n.Names, ", "), n.Snapshot), true
 	case restore.EarlierStart:
 		return fmt.Sprintf("at least %s of %s had changed before that state; if the attack began there, choose snapshot %s with --to",
-			control.Count(int64(n.Count), "file"), subject, n.Snapshot), true
+			quantity.Count(int64(n.Count), "file"), subject, n.Snapshot), true
 	case restore.EarlierAlarm:
 		return fmt.Sprintf("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, n.Snapshot), true
 	case restore.OlderIncident:
@@ -59,12 +59,12 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 		return fmt.Sprintf("%s was rolled back several times, and an undo reverses only the last time", subject), true
 	case restore.UnsentWork:
 		return fmt.Sprintf("%s had changes in %s that never reached %s; only the pinned previous state has them",
-			subject, control.Count(int64(n.Count), "file"), n.Appliance), true
+			subject, quantity.Count(int64(n.Count), "file"), n.Appliance), true
 	case restore.WorkLeft:
 		if n.Count == 0 {
 			return "whatever was written here since the failover stays only in " + n.Names[0], true
 		}
-		return fmt.Sprintf("the changes to %s since the failover stay only in %s", control.Count(int64(n.Count), "file"), n.Names[0]), true
+		return fmt.Sprintf("the changes to %s since the failover stay only in %s", quantity.Count(int64(n.Count), "file"), n.Names[0]), true
 	case restore.UnsentWorkLeft:
 		if n.Snapshot == "" {
 			return subject + " has changes that never reached " + n.Appliance + "; they stay only here, and would be pinned", true
@@ -112,9 +112,9 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 			"because it was made from a snapshot. Add them again wherever the share is in use next", true
 	case restore.RockstorExport:
 		e := n.Export
-		return control.Plain(fmt.Sprintf("the %s export of %s is %s %s", e.Protocol, n.Names[0], e.Name, strings.Join(e.Settings, "; "))), true
+		return shell.Plain(fmt.Sprintf("the %s export of %s is %s %s", e.Protocol, n.Names[0], e.Name, strings.Join(e.Settings, "; "))), true
 	case restore.RockstorExportsUnread:
-		return "not all exports of " + n.Names[0] + " can be listed: " + control.Plain(n.Problem), true
+		return "not all exports of " + n.Names[0] + " can be listed: " + shell.Plain(n.Problem), true
 	case restore.PoolUnread:
 		return fmt.Sprintf("pool %s was not searched, and may have other or newer copies: %s", n.Pool, n.Problem), true
 	}

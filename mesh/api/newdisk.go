@@ -21,7 +21,7 @@ func (a *API) continueCopies(ctx context.Context, pool pools.View, req control.A
 	for _, c := range move.Shares {
 		share := control.CopiedShare{Share: c.Name, Snapshot: c.Newest.Name, TakenAt: c.Newest.Taken, Lacks: c.Lacks.Count}
 		for _, path := range c.Lacks.Samples {
-			share.Samples = append(share.Samples, control.EscapePath(path))
+			share.Samples = append(share.Samples, shell.EscapePath(path))
 		}
 		share.Problem, share.Hint = describeObstacle(pool.Name, c)
 		shown.Shares = append(shown.Shares, share)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/verify"
 	"btrmesh/mesh/core/control"
@@ -93,8 +94,8 @@ func describeOperation(status operation.Status) control.Operation {
 }
 
 // copyOfError returns an error that can be extended, although several followers share the original.
-func copyOfError(err error) *control.Error {
-	e := *control.AsError(err)
+func copyOfError(err error) *problem.Error {
+	e := *problem.AsError(err)
 	e.Facts = slices.Clone(e.Facts)
 	e.Hints = slices.Clone(e.Hints)
 	return &e

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/discover"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -42,7 +44,7 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 			return control.Invite{}, err
 		}
 		if a.Members.Has(lost.ID) {
-			return control.Invite{}, control.Usage("%s is still a member.", lost.Name).
+			return control.Invite{}, problem.Usage("%s is still a member.", lost.Name).
 				Hint(step.InviteSuccessor(lost.Name).String())
 		}
 	}
@@ -150,11 +152,11 @@ var codeCommands = map[certs.Purpose]string{
 // parseCode parses the code of an invite. Its errors never quote the code.
 func parseCode(purpose certs.Purpose, code string) (certs.Invite, error) {
 	if actual, isCode := certs.PurposeOf(code); isCode && actual != purpose {
-		return certs.Invite{}, control.Usage("this code is for another command: btrmesh %s --at HOST.", codeCommands[actual])
+		return certs.Invite{}, problem.Usage("this code is for another command: btrmesh %s --at HOST.", codeCommands[actual])
 	}
 	invite, err := certs.ParseInviteFor(purpose, code)
 	if err != nil {
-		return certs.Invite{}, control.Usage("%v.", err)
+		return certs.Invite{}, problem.Usage("%v.", err)
 	}
 	return invite, nil
 }
@@ -165,7 +167,7 @@ func inviteLife(seconds int64, usual, longest time.Duration) (time.Duration, err
 		return usual, nil
 	}
 	if seconds < int64(minInviteLife.Seconds()) || seconds > int64(longest.Seconds()) {
-		return 0, control.Usage("the invite lifetime must be between %s and %s.", control.Duration(minInviteLife), control.Duration(longest))
+		return 0, problem.Usage("the invite lifetime must be between %s and %s.", quantity.Duration(minInviteLife), quantity.Duration(longest))
 	}
 	return time.Duration(seconds) * time.Second, nil
 }
@@ -177,7 +179,7 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 		return control.Joined{}, err
 	}
 	if inv.Matches(a.Me) {
-		return control.Joined{}, control.Usage("%s created this invite. Use it on the other appliance.", a.Name())
+		return control.Joined{}, problem.Usage("%s created this invite. Use it on the other appliance.", a.Name())
 	}
 	grant, err := a.pairingGrant(ctx, req.ReceiveInto, req.QuotaBytes)
 	if err != nil {
@@ -212,7 +214,7 @@ const (
 // Discover lists the appliances that announce themselves on the local network.
 func (a *API) Discover(ctx context.Context, req control.DiscoverRequest) ([]control.Discovered, error) {
 	if req.TimeoutSeconds < 0 || req.TimeoutSeconds > maxDiscoverSeconds {
-		return nil, control.Usage("--timeout must be at most %ds.", maxDiscoverSeconds)
+		return nil, problem.Usage("--timeout must be at most %ds.", maxDiscoverSeconds)
 	}
 	if req.TimeoutSeconds == 0 {
 		req.TimeoutSeconds = defaultDiscoverSeconds

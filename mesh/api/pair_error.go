@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	membership "btrmesh/mesh/cluster/member"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
 
 // explainJoin converts the failure of a join into an error for users.
-func (a *API) explainJoin(err error, address string) *control.Error {
+func (a *API) explainJoin(err error, address string) *problem.Error {
 	host, _, noPort := net.SplitHostPort(address)
 	if noPort != nil {
 		host = address
@@ -28,7 +29,7 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 		return fail.WrongInviter(host, wrong.Shown.Short(), wrong.Want)
 	}
 	if refusal, ok := errors.AsType[*stream.GatewayError](err); ok {
-		return control.Errorf(control.CodeInviteRefused, "%s is a gateway, but did not connect to the inviter: %v.", host, refusal.Err).
+		return problem.Errorf(problem.CodeInviteRefused, "%s is a gateway, but did not connect to the inviter: %v.", host, refusal.Err).
 			Fact("the invite may have expired").Hint("on the inviting appliance: btrmesh gateway status")
 	}
 	if gone, ok := errors.AsType[*stream.UnreachableError](err); ok {
@@ -52,20 +53,20 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 
 // explainRefusedJoin converts the inviter's refusal into a user-facing error. Like runs.Explainer,
 // it copies only the arguments that the messages need from the untrusted peer.
-func (a *API) explainRefusedJoin(refusal *wire.Refusal, host string) *control.Error {
+func (a *API) explainRefusedJoin(refusal *wire.Refusal, host string) *problem.Error {
 	args := []any{"from", host, "why", refusal.Text, "address", host, "inviter", host, "joiner", a.Name(), "name", a.Name()}
 	if ended, err := time.Parse(time.RFC3339, refusal.Args["ended"]); err == nil {
-		args = append(args, "ago", control.InWords(a.Now().Sub(ended)))
+		args = append(args, "ago", quantity.InWords(a.Now().Sub(ended)))
 	}
 	for _, arg := range []string{"by", "at", "place", "inviter", "members"} {
 		args = append(args, arg, refusal.Args[arg])
 	}
 	switch refusal.Code {
 	case wire.NotMember:
-		return control.Fail(control.CodePeerRemoved, append(args, "gone", refusal.Text)...)
+		return problem.Fail(problem.CodePeerRemoved, append(args, "gone", refusal.Text)...)
 	case wire.InviteUnknown, wire.BadProof:
-		return control.Fail(control.CodeInviteRefused, args...)
+		return problem.Fail(problem.CodeInviteRefused, args...)
 	default:
-		return control.Fail(refusal.Code.String(), args...)
+		return problem.Fail(refusal.Code.String(), args...)
 	}
 }

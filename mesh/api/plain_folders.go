@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/warning"
@@ -40,9 +41,9 @@ func (a *API) folderNotes(ctx context.Context, p control.Pool, tasks []control.T
 		return nil
 	}
 	pool, _ := a.Engine.Pools.Named(p.Name)
-	return warning.Folders(p.Name, p.Path, a.plainFoldersOf(p, tasks), func(dir string) *control.Error {
-		refusal, isExplained := errors.AsType[*control.Error](a.svc.Conversions.Check(ctx, pool, dir))
-		if !isExplained || refusal.Code != control.CodeNotConvertible { // the command reports any other error
+	return warning.Folders(p.Name, p.Path, a.plainFoldersOf(p, tasks), func(dir string) *problem.Error {
+		refusal, isExplained := errors.AsType[*problem.Error](a.svc.Conversions.Check(ctx, pool, dir))
+		if !isExplained || refusal.Code != problem.CodeNotConvertible { // the command reports any other error
 			return nil
 		}
 		return refusal
@@ -50,14 +51,14 @@ func (a *API) folderNotes(ctx context.Context, p control.Pool, tasks []control.T
 }
 
 // withFolderNote adds to e the first note about plain folders, if this appliance has no share that a hint could protect.
-func (a *API) withFolderNote(ctx context.Context, e *control.Error) *control.Error {
+func (a *API) withFolderNote(ctx context.Context, e *problem.Error) *problem.Error {
 	local, err := a.LocalPools(ctx)
 	if err != nil || len(a.sharesWith(ctx, nil)) > 0 { // status reports pools that cannot be read
 		return e
 	}
 	for _, p := range local {
 		if notes := a.folderNotes(ctx, p, nil, true); len(notes) > 0 {
-			explained := control.Errorf(e.Code, "%s", e.Msg).Fact("%s", notes[0].Text)
+			explained := problem.Errorf(e.Code, "%s", e.Msg).Fact("%s", notes[0].Text)
 			explained.Hints = slices.Concat(notes[0].Hints, e.Hints)
 			return explained
 		}

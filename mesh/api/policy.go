@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/facts/sharetree"
@@ -42,7 +43,7 @@ func (a *API) Policy(ctx context.Context, req control.PolicyRequest) (control.Po
 	if err != nil {
 		return control.Policy{}, err
 	}
-	return control.Find("policy", req.Policy, all, func(p control.Policy) string { return p.Name })
+	return problem.Find("policy", req.Policy, all, func(p control.Policy) string { return p.Name })
 }
 
 // resolveTargets resolves names of the form APPLIANCE, APPLIANCE:POOL or VAULT. The name of a local pool is the last resort.
@@ -54,7 +55,7 @@ func (a *API) resolveTargets(given []string) ([]state.PolicyTarget, error) {
 		}
 		name, pool := a.splitTarget(to)
 		peer, err := a.resolvePeer(name)
-		if _, isPool := a.Engine.Pools.Named(to); isPool && err != nil && control.AsError(err).Code == control.CodeApplianceNotFound {
+		if _, isPool := a.Engine.Pools.Named(to); isPool && err != nil && problem.AsError(err).Code == problem.CodeApplianceNotFound {
 			targets = append(targets, state.PolicyTarget{Appliance: a.Me, Pool: to})
 			continue
 		}
@@ -83,7 +84,7 @@ func (a *API) resolvePolicy(given string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	found, err := control.Find("policy", given, all, func(p state.Policy) string { return p.Name })
+	found, err := problem.Find("policy", given, all, func(p state.Policy) string { return p.Name })
 	return found.Name, err
 }
 
@@ -135,7 +136,7 @@ func (a *API) EditPolicy(ctx context.Context, req control.SetPolicy) (control.Po
 // AddRecursive adds the policy that replicates a share with its nested subvolumes to one target.
 func (a *API) AddRecursive(ctx context.Context, req control.AddTask) (control.PolicyChange, error) {
 	if req.LocalOnly {
-		return control.PolicyChange{}, control.Usage("--recursive needs a target.")
+		return control.PolicyChange{}, problem.Usage("--recursive needs a target.")
 	}
 	pool, share, err := a.FindShare(ctx, req.Share)
 	if err != nil {
@@ -200,7 +201,7 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 	}
 	progress, err := a.svc.Policies.Drain(ctx, peer.ID, successor.ID, !req.Undo, req.DryRun)
 	if errors.Is(err, policy.ErrTrustWithdrawn) {
-		return control.Drain{}, control.Usage("the trust in %s was withdrawn, so it cannot take the copies.", successor.Name).
+		return control.Drain{}, problem.Usage("the trust in %s was withdrawn, so it cannot take the copies.", successor.Name).
 			Hint(shell.Command("sudo btrmesh appliance trust %s  # its administrator can then read them", successor.Name))
 	}
 	if err != nil {
@@ -235,16 +236,16 @@ func (a *API) successorIn(req control.DrainAppliance, drained state.Peer) (state
 		return state.Peer{}, nil
 	}
 	if req.Undo {
-		return state.Peer{}, control.Usage("--to and --undo cannot be used together.")
+		return state.Peer{}, problem.Usage("--to and --undo cannot be used together.")
 	}
 	successor, err := a.otherPeer(req.To)
 	switch {
 	case err != nil:
 		return state.Peer{}, err
 	case successor.ID == drained.ID:
-		return state.Peer{}, control.Usage("%s cannot take its own place.", drained.Name)
+		return state.Peer{}, problem.Usage("%s cannot take its own place.", drained.Name)
 	case successor.Draining:
-		return state.Peer{}, control.Usage("%s is drained and takes no new copies.", successor.Name)
+		return state.Peer{}, problem.Usage("%s is drained and takes no new copies.", successor.Name)
 	}
 	return successor, nil
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -21,7 +22,7 @@ func (a *API) addLoads(shown *control.PolicyChange, c policy.Change) {
 		if vault, isVault := model.VaultOf(d.Place.Pool); isVault && load.TooSmall {
 			shown.Caveats = append(shown.Caveats, fmt.Sprintf(
 				"vault %s is too small for about %s, unless the data compresses well. Give it more room, or leave out some shares",
-				vault, control.IEC.Size(load.EstimateBytes)))
+				vault, quantity.IEC.Size(load.EstimateBytes)))
 		}
 	}
 }

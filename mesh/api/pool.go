@@ -10,13 +10,14 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -41,7 +42,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 	a.Engine.Pools.Decide() // label and mode changes trigger no notification
 	for _, v := range a.Engine.Pools.Last() {
 		if v.State == pools.LeftOut {
-			control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: v.Path, Reason: v.Problem})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Path, Reason: v.Problem})
 			continue
 		}
 		var replicas []receive.Replica
@@ -71,8 +72,8 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 
 // findPool resolves the name, or a unique name prefix, of a local pool.
 func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
-	v, err := control.Find("pool", given, a.Engine.Pools.List(), func(v pools.View) string { return v.Name })
-	if refusal, ok := errors.AsType[*control.Error](err); ok && refusal.Code == control.CodePoolNotFound {
+	v, err := problem.Find("pool", given, a.Engine.Pools.List(), func(v pools.View) string { return v.Name })
+	if refusal, ok := errors.AsType[*problem.Error](err); ok && refusal.Code == problem.CodePoolNotFound {
 		return pools.View{}, fail.PoolNotFound(a.Name(), given, a.Engine.Pools.Names(ctx))
 	}
 	return v, err
@@ -96,7 +97,7 @@ func (a *API) localShares(ctx context.Context) ([]control.Share, error) {
 	shares := a.sharesWith(ctx, tasks)
 	for _, v := range a.Engine.Pools.List() {
 		if len(shares) == 0 && v.IsOpen() && !v.There.Top {
-			control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: v.Name, Reason: v.PartlyMounted()})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Name, Reason: v.PartlyMounted()})
 		}
 	}
 	return shares, nil
@@ -132,7 +133,7 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 		return errors.Join(err, unread)
 	})
 	for _, gap := range gaps {
-		control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
 	}
 	return list
 }

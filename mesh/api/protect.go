@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
@@ -19,7 +20,7 @@ import (
 // Protect creates or extends a policy.
 func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protected, error) {
 	if req.Enabled != nil {
-		return control.Protected{}, control.Usage("protect cannot enable or disable a policy.")
+		return control.Protected{}, problem.Usage("protect cannot enable or disable a policy.")
 	}
 	resolved, disks, err := a.protectRequest(ctx, req)
 	if err != nil {
@@ -122,8 +123,8 @@ func (a *API) protectRequest(ctx context.Context, req control.Protect) (policy.R
 	paths := seq.Filter(req.To, filepath.IsAbs)
 	req.To = slices.DeleteFunc(slices.Clone(req.To), filepath.IsAbs)
 	resolved, err := a.policyRequest(req.SetPolicy)
-	if err != nil && control.AsError(err).Code == control.CodeApplianceNotFound {
-		err = a.withDestinations(ctx, control.AsError(err))
+	if err != nil && problem.AsError(err).Code == problem.CodeApplianceNotFound {
+		err = a.withDestinations(ctx, problem.AsError(err))
 	}
 	if err != nil {
 		return policy.Request{}, diskTargets{}, err
@@ -157,14 +158,14 @@ func (a *API) DiskRotation(ctx context.Context) (control.Policy, error) {
 
 func explainProtect(err error) error {
 	if disabled, ok := errors.AsType[*policy.DisabledError](err); ok {
-		return control.Errorf(control.CodeTaskDisabled, "%v. Nothing was changed.", disabled).
+		return problem.Errorf(problem.CodeTaskDisabled, "%v. Nothing was changed.", disabled).
 			Hint(shell.Command("sudo btrmesh policy enable %s", disabled.Policy))
 	}
 	shared, ok := errors.AsType[*policy.SharedPolicyError](err)
 	if !ok {
 		return err
 	}
-	e := control.Errorf(control.CodePolicyExists, "%v, whose settings would change too. Nothing was changed.", shared)
+	e := problem.Errorf(problem.CodePolicyExists, "%v, whose settings would change too. Nothing was changed.", shared)
 	var flags []string
 	for _, in := range setting.Inputs() {
 		text := in.Text(shared.Wanted.Settings)

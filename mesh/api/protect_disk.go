@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
@@ -42,7 +43,7 @@ func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, er
 			return diskTargets{}, err
 		}
 		if slices.Contains(seen, disk.path) {
-			return diskTargets{}, control.Usage("the disk at %s is named twice.", disk.path)
+			return diskTargets{}, problem.Usage("the disk at %s is named twice.", disk.path)
 		}
 		seen = append(seen, disk.path)
 		fresh := control.AddVault{Name: a.freeVaultName(filepath.Base(disk.path), found.planned), Location: a.freeVaultDirectory(disk)}
@@ -86,11 +87,11 @@ func (a *API) roomForVault(ctx context.Context, path string) *int64 {
 // vault must be added again, for its sheet or because only a copy of it is here.
 func (a *API) targetOn(ctx context.Context, disk namedDisk) (pool string, add control.AddVault, err error) {
 	if disk.mount.IsSystem {
-		return "", add, control.Errorf(control.CodeBadDestination, "%s is on the system's own disk. Name the mount point of another one.", disk.path)
+		return "", add, problem.Errorf(problem.CodeBadDestination, "%s is on the system's own disk. Name the mount point of another one.", disk.path)
 	}
 	switch v := disk.vault; {
 	case v != nil && disk.isCopy && !v.IsMissing():
-		return "", add, control.Errorf(control.CodeVaultExists, "%s is a copy of vault %s, which is in use at %s. Nothing was changed.",
+		return "", add, problem.Errorf(problem.CodeVaultExists, "%s is a copy of vault %s, which is in use at %s. Nothing was changed.",
 			disk.vaultDir, v.Name(), v.State().Location).
 			Hint(shell.Command("to use the copy instead: sudo btrmesh vault add %s %s", v.Name(), disk.vaultDir))
 	case v != nil && disk.isCopy:
@@ -106,14 +107,14 @@ func (a *API) targetOn(ctx context.Context, disk namedDisk) (pool string, add co
 	case disk.mount.Type == "":
 		return "", add, a.withDestinations(ctx, errNoDisk(disk.path))
 	case disk.mount.Type == "btrfs":
-		return "", add, control.Errorf(control.CodePoolNotFound, "the btrfs at %s is not a pool.", disk.path).
+		return "", add, problem.Errorf(problem.CodePoolNotFound, "the btrfs at %s is not a pool.", disk.path).
 			Fact("if the configuration lists the pools, add it there").Hint("btrmesh pool list")
 	}
 	return "", add, nil
 }
 
-func errNoDisk(path string) *control.Error {
-	return control.Errorf(control.CodePoolAbsent, "no disk is mounted at %s. Nothing was changed.", path).
+func errNoDisk(path string) *problem.Error {
+	return problem.Errorf(problem.CodePoolAbsent, "no disk is mounted at %s. Nothing was changed.", path).
 		Fact("mount the disk, and name its mount point")
 }
 
@@ -151,7 +152,7 @@ func (a *API) otherCopies(ctx context.Context, disk namedDisk) (sentences []stri
 		if !a.Members.Has(o.ID) {
 			text += "; " + step.RecoverFrom(disk.path).Intro("if that appliance is lost").String()
 		}
-		sentences = append(sentences, control.Plain(text))
+		sentences = append(sentences, shell.Plain(text))
 	}
 	return sentences
 }
@@ -160,11 +161,11 @@ func (a *API) otherCopies(ctx context.Context, disk namedDisk) (sentences []stri
 func (a *API) checkTargetPool(v pools.View) error {
 	switch {
 	case v.State == pools.LeftOut:
-		return control.Errorf(control.CodePoolNotFound, "%s.", v.Problem)
+		return problem.Errorf(problem.CodePoolNotFound, "%s.", v.Problem)
 	case !v.IsOpen():
 		return &pools.Error{View: v}
 	case len(a.Engine.Pools.List()) == 1:
-		return control.Errorf(control.CodeBadDestination, "%s has the shares themselves. Name the mount point of another disk.", v.Path)
+		return problem.Errorf(problem.CodeBadDestination, "%s has the shares themselves. Name the mount point of another disk.", v.Path)
 	}
 	return nil
 }

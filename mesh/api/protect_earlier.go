@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -35,7 +36,7 @@ func (a *API) checkNoEarlierVault(ctx context.Context, disk namedDisk, fresh con
 	slices.SortStableFunc(vaults, func(v, w ondisk.Vault) int {
 		return cmp.Or(cmp.Compare(w.RelationTo(here), v.RelationTo(here)), w.Exterior.WrittenAt.Compare(v.Exterior.WrittenAt))
 	})
-	e := control.Errorf(control.CodeVaultExists, "%s has a vault already. Nothing was changed.", disk.path)
+	e := problem.Errorf(problem.CodeVaultExists, "%s has a vault already. Nothing was changed.", disk.path)
 	for _, v := range vaults {
 		e = e.Fact("%s %s", v.Dir, describeRelation(v.RelationTo(here), here.Name)).
 			Hint(step.RecoverFrom(v.Dir).Intro("to continue it, with the key on its sheet").String())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/recovery"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/control"
@@ -26,9 +27,9 @@ func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recover
 	sources := slices.DeleteFunc([]bool{scope.Disk != "", scope.Vault != nil, scope.Place != ""}, func(set bool) bool { return !set })
 	switch {
 	case len(sources) > 1:
-		return recovery.Options{}, control.Usage("give at most one of a disk, a vault and a place.")
+		return recovery.Options{}, problem.Usage("give at most one of a disk, a vault and a place.")
 	case len(scope.Shares) > maxNamedShares:
-		return recovery.Options{}, control.Usage("at most %d shares can be named.", maxNamedShares)
+		return recovery.Options{}, problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
 	for _, name := range scope.Shares {
 		options.Shares = append(options.Shares, strings.TrimSuffix(name, "/"))
@@ -53,8 +54,8 @@ func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recover
 }
 
 // describeRecoveryGap adds the ways past the lock of a vault, if one causes the gap.
-func (a *API) describeRecoveryGap(gap model.Gap) control.Silence {
-	silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason}
+func (a *API) describeRecoveryGap(gap model.Gap) problem.Silence {
+	silence := problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason}
 	name, isVault := model.VaultOf(gap.Pool)
 	v := a.svc.Vaults.Named(name)
 	if !isVault || v == nil || gap.Appliance != a.Name() {
@@ -84,7 +85,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 	}
 	for _, gap := range plan.Plan.Gaps {
 		silence := a.describeRecoveryGap(gap)
-		control.NoteSilence(ctx, silence)
+		problem.NoteSilence(ctx, silence)
 		shown.Gaps = append(shown.Gaps, silence)
 		place := gap.Appliance + say.Prefixed(":", gap.Pool)
 		warning := place + " was not searched, and may have other or newer copies: " + gap.Reason
@@ -120,11 +121,11 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 }
 
 // describeProblem says why a share cannot be recovered. It names no files, because read-only clients see the plan.
-func describeProblem(problem error) string {
-	if e := control.AsError(problem); e.Code == control.CodeSnapshotDamaged {
+func describeProblem(trouble error) string {
+	if e := problem.AsError(trouble); e.Code == problem.CodeSnapshotDamaged {
 		return strings.TrimSuffix(e.Msg, ".") + "; --skip-damaged restores the readable files and lists the rest"
 	}
-	return restore.Reason(problem)
+	return restore.Reason(trouble)
 }
 
 func (a *API) describeRecoveredPolicy(p state.Policy) control.Policy {
@@ -147,7 +148,7 @@ func (a *API) Recover(ctx context.Context, req control.Recover, send func(contro
 		return err
 	}
 	if options.Vault != nil || options.Place != "" {
-		return control.Usage("a recovery uses all places of this appliance. To recover from a vault, take it over first.")
+		return problem.Usage("a recovery uses all places of this appliance. To recover from a vault, take it over first.")
 	}
 	o, err := a.svc.Recovery.Recover(ctx, options)
 	if err != nil {

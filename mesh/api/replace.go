@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/recovery"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 )
@@ -41,8 +43,8 @@ func (a *API) ReplaceAppliance(ctx context.Context, req control.ReplaceAppliance
 }
 
 func describeReplacement(lost, successor string, r recovery.Replaced) string {
-	replicas := control.Count(int64(len(r.Replicas)), "replica")
-	tasks := control.Count(int64(len(r.Tasks)), "task")
+	replicas := quantity.Count(int64(len(r.Replicas)), "replica")
+	tasks := quantity.Count(int64(len(r.Tasks)), "task")
 	switch {
 	case len(r.Tasks) == 0:
 		return fmt.Sprintf("remove %s from the mesh and give its grants and %s to %s", lost, replicas, successor)
@@ -86,7 +88,7 @@ func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (s
 	}
 	switch len(ids) {
 	case 0:
-		return lost, control.Errorf(control.CodeReplicaNotFound, "%s has no replica from %.80q that it could pass on, and sends it none.", a.Name(), given).
+		return lost, problem.Errorf(problem.CodeReplicaNotFound, "%s has no replica from %.80q that it could pass on, and sends it none.", a.Name(), given).
 			Fact("run this on an appliance that exchanged copies with it; if the successor is not paired yet, omit its name").
 			Fact("%s", step.RecoverFrom(step.Location).Intro("if the copies are in a vault, run on the successor instead")).
 			Hint("btrmesh replica list")

@@ -8,10 +8,12 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/verify"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
@@ -98,7 +100,7 @@ func (a *API) copiesOf(ctx context.Context, r inventory.Replica) (map[string]con
 
 func (a *API) testSnapshot(ctx context.Context, r inventory.Replica, req control.VerifyReplica, send func(control.Operation) error) error {
 	if !req.Restored || req.NoNested {
-		return control.Usage("a snapshot can be chosen only for the test of a restore, with its nested subvolumes.")
+		return problem.Usage("a snapshot can be chosen only for the test of a restore, with its nested subvolumes.")
 	}
 	which, err := a.selectorOf(req.Snapshot)
 	if err != nil {
@@ -136,7 +138,7 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 	}
 	result := control.Operation{Kind: "verify", Subject: r.Address, StartedAt: a.Now(), EndedAt: a.Now()}
 	if checked, err := a.svc.Verify.Check(ctx, r, verify.Scope(req.VerifyScope)); err != nil {
-		result.Error = control.AsError(err)
+		result.Error = problem.AsError(err)
 	} else {
 		result.Verified = apiview.Verification(*checked)
 	}
@@ -181,7 +183,7 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 		LastCopy: loss.IsLastCopy, LeftOutElsewhere: loss.LeftOutElsewhere.String(),
 	}
 	done.History = a.svc.View.History(account)
-	done.Plan = req.Would("delete %s with %s", r.Address, control.Count(done.Snapshots, "snapshot"))
+	done.Plan = req.Would("delete %s with %s", r.Address, quantity.Count(done.Snapshots, "snapshot"))
 	if req.DryRun && loss.IsLastCopy {
 		done.Plan.Facts = []control.Fact{{Name: "warning", Text: "this may be the last copy: neither the share nor another copy was found"}}
 	}
@@ -210,6 +212,6 @@ func (a *API) AcknowledgeReplica(ctx context.Context, req control.AcknowledgeRep
 		return control.SnapshotChange{}, err
 	}
 	shown := a.svc.View.SnapshotChange(subject.Name, change)
-	shown.Plan = req.Would("acknowledge %s of %s", control.Count(int64(len(change.Snapshots)), "mass change"), subject.Name)
+	shown.Plan = req.Would("acknowledge %s of %s", quantity.Count(int64(len(change.Snapshots)), "mass change"), subject.Name)
 	return shown, nil
 }

@@ -13,11 +13,12 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -42,7 +43,7 @@ func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 	case len(called) > 0: // as a prefix, the name would select the task of another share
 		return state.Task{}, onlyArchivedTasks(given, called)
 	}
-	return control.Find("task", given, slices.DeleteFunc(all, isArchived), func(t state.Task) string { return t.Name })
+	return problem.Find("task", given, slices.DeleteFunc(all, isArchived), func(t state.Task) string { return t.Name })
 }
 
 // resolveTask calls findTask in a new read transaction.
@@ -61,7 +62,7 @@ func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica,
 		matches = a.replicasOfShare(all, given)
 	}
 	if len(matches) == 0 {
-		first, err := control.Find("replica", given, all, func(r inventory.Replica) string { return r.Name })
+		first, err := problem.Find("replica", given, all, func(r inventory.Replica) string { return r.Name })
 		if err != nil {
 			return inventory.Replica{}, a.explainMissingReplica(given, err)
 		}
@@ -98,13 +99,13 @@ func (a *API) explainMissingReplica(replica string, notFound error) error {
 		case strings.HasSuffix(replica, ":"+v.Name):
 			return &pools.Error{View: v}
 		default:
-			notFound = control.AsError(notFound).Fact("%s", v.Problem)
+			notFound = problem.AsError(notFound).Fact("%s", v.Problem)
 		}
 	}
 	for _, v := range a.Engine.Pools.List() {
 		if v.There.IsForeign(a.Engine.Pools.Me) {
-			notFound = control.AsError(notFound).
-				Fact("pool %s belongs to another appliance; add --from-disk %s to read it", v.Name, control.Quote(v.Path)).
+			notFound = problem.AsError(notFound).
+				Fact("pool %s belongs to another appliance; add --from-disk %s to read it", v.Name, shell.Operand(v.Path)).
 				Hint(v.ListFromDisk())
 		}
 	}
@@ -126,7 +127,7 @@ func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error
 		return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, err
 	}
 	r, notFound := a.findReplica(ctx, given)
-	if notFound != nil && control.AsError(notFound).Code == control.CodeAmbiguous {
+	if notFound != nil && problem.AsError(notFound).Code == problem.CodeAmbiguous {
 		return tasks.Ends{}, notFound
 	}
 	if notFound != nil || r.ID.Source.IsZero() {
@@ -172,7 +173,7 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 		given = path.Clean(given) // shell completion appends a slash
 	}
 	if strings.ContainsRune(given, utf8.RuneError) { // JSON encoding substitutes it for invalid UTF-8
-		return nil, share, control.Usage("%q is not UTF-8. Share names must be valid UTF-8.", given).
+		return nil, share, problem.Usage("%q is not UTF-8. Share names must be valid UTF-8.", given).
 			Fact("rename the share first, with sudo mv in its parent directory")
 	}
 	for _, p := range a.Engine.Pools.All(ctx) {
@@ -188,7 +189,7 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 			case errors.Is(err, btrfs.ErrNotSubvolume):
 				plain = path.Join(p.Path, name)
 			case errors.Is(err, fs.ErrInvalid):
-				return nil, share, control.Usage("%q cannot be a share: %v.", given, errors.Unwrap(err))
+				return nil, share, problem.Usage("%q cannot be a share: %v.", given, errors.Unwrap(err))
 			case !errors.Is(err, fs.ErrNotExist):
 				unread = append(unread, pools.Unreadable(p.Name, err))
 			}
@@ -215,5 +216,5 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 	for _, s := range a.sharesWith(ctx, nil) {
 		names = append(names, s.Name)
 	}
-	return nil, share, fail.ShareNotFound(given, a.Name(), control.Nearest(given, names), unread)
+	return nil, share, fail.ShareNotFound(given, a.Name(), problem.Nearest(given, names), unread)
 }

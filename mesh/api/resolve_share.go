@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"btrmesh/files/browse"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -23,17 +23,17 @@ func isArchived(t state.Task) bool { return t.Phase == task.Archived }
 
 // onlyArchivedTasks returns the error for the name of a share that has no other tasks. Its arguments let a client repeat
 // its command for each.
-func onlyArchivedTasks(given string, tasks []state.Task) *control.Error {
+func onlyArchivedTasks(given string, tasks []state.Task) *problem.Error {
 	var names []string
 	for _, t := range tasks {
 		names = append(names, t.Name)
 	}
-	return control.Fail(control.CodeTaskNotFound, "task", given, "archived", names)
+	return problem.Fail(problem.CodeTaskNotFound, "task", given, "archived", names)
 }
 
 // severalTasks returns the error for a name that selects all of tasks. If they belong to one share, the
 // argument "tasks" tells a client that it may repeat its request for each.
-func severalTasks(given string, tasks []state.Task) *control.Error {
+func severalTasks(given string, tasks []state.Task) *problem.Error {
 	var names []string
 	for _, t := range tasks {
 		names = append(names, t.Name)
@@ -41,7 +41,7 @@ func severalTasks(given string, tasks []state.Task) *control.Error {
 	if !isOneShare(tasks) {
 		return fail.AmbiguousName(given, "task", names)
 	}
-	return control.Fail(control.CodeAmbiguous, "name", given, "kind", "task", "found", names, "tasks", names)
+	return problem.Fail(problem.CodeAmbiguous, "name", given, "kind", "task", "found", names, "tasks", names)
 }
 
 func isOneShare(tasks []state.Task) bool {
@@ -52,7 +52,7 @@ func isOneShare(tasks []state.Task) bool {
 // resolveAnyTask is like resolveTask, for requests to which all tasks of a share give the same answer.
 func (a *API) resolveAnyTask(given string) (state.Task, error) {
 	t, notOne := a.resolveTask(given)
-	if notOne == nil || control.AsError(notOne).Code != control.CodeAmbiguous {
+	if notOne == nil || problem.AsError(notOne).Code != problem.CodeAmbiguous {
 		return t, notOne
 	}
 	all, err := state.Read(a.Store, (*state.Tx).Tasks)

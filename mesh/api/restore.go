@@ -5,14 +5,16 @@ import (
 	"context"
 	"errors"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/failover"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -20,7 +22,7 @@ import (
 	"btrmesh/state/task"
 )
 
-func toleranceOf(t control.Tolerance) restore.Tolerance {
+func toleranceOf(t fileapi.Tolerance) restore.Tolerance {
 	return restore.Tolerance{Missing: t.AllowMissing, Damage: t.SkipDamaged}
 }
 
@@ -40,18 +42,18 @@ func describePlan(plan restore.Plan) *control.RestorePlan {
 		shown.Space = append(shown.Space, control.RestoreSpace{Pool: s.Pool, NeedBytes: s.Need, FreeBytes: s.Free})
 	}
 	for _, gap := range plan.Gaps {
-		shown.Gaps = append(shown.Gaps, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+		shown.Gaps = append(shown.Gaps, problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
 	}
 	return &shown
 }
 
 // suggestTolerance adds the command that accepts the shortfall for which a restore has failed. command is
 // the failed one without the options of given.
-func suggestTolerance(e *control.Error, command string, given control.Tolerance) *control.Error {
+func suggestTolerance(e *problem.Error, command string, given fileapi.Tolerance) *problem.Error {
 	switch e.Code {
-	case control.CodePartMissing:
+	case problem.CodePartMissing:
 		given.AllowMissing = true
-	case control.CodeSnapshotDamaged:
+	case problem.CodeSnapshotDamaged:
 		given.SkipDamaged = true
 	default:
 		return e
@@ -167,8 +169,8 @@ func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (c
 }
 
 // withTolerance applies suggestTolerance to an error for users, and returns any other unchanged.
-func withTolerance(err error, command string, given control.Tolerance) error {
-	if e, isExplained := errors.AsType[*control.Error](err); isExplained {
+func withTolerance(err error, command string, given fileapi.Tolerance) error {
+	if e, isExplained := errors.AsType[*problem.Error](err); isExplained {
 		return suggestTolerance(e, command, given)
 	}
 	return err
@@ -280,7 +282,7 @@ func (a *API) addReversal(ctx context.Context, reversal failover.Reversal, req c
 		Pool: cmp.Or(req.Pool, reversal.Pool), TaskSettings: control.TaskSettings{EverySeconds: req.EverySeconds}, Dry: req.Dry,
 	}
 	if add.Pool == "" {
-		return control.ReversedReplica{}, control.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.From, r.Share).
+		return control.ReversedReplica{}, problem.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.From, r.Share).
 			Hint(shell.Command("btrmesh pool list --on %s", r.From))
 	}
 	change, first, err := a.addTask(ctx, add, reversal.Ends, true)

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
@@ -148,7 +149,7 @@ func describeNotice(n restore.Notice) string {
 	case restore.NotAssembled:
 		return "the subvolumes were tested one by one, but not put together: " + n.Problem
 	case restore.ForeignSnapshots:
-		return "passed over " + control.Count(int64(n.Count), "snapshot") + " of other programs in vault " + n.Pool + "; see restic snapshots"
+		return "passed over " + quantity.Count(int64(n.Count), "snapshot") + " of other programs in vault " + n.Pool + "; see restic snapshots"
 	case restore.Edited:
 		if n.Snapshot != "" {
 			return about("restic has changed snapshot " + n.Snapshot + ", so files may be missing or incomplete in it")

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/snapshots"
@@ -75,7 +76,7 @@ func (a *API) declareRoutines(ctx context.Context, inv *inventory.Inventory, req
 			return nil, err
 		}
 		if len(keepers) == 0 {
-			return nil, control.Errorf(control.CodeShareNotFound, "%s neither protects nor holds a share %q%s.",
+			return nil, problem.Errorf(problem.CodeShareNotFound, "%s neither protects nor holds a share %q%s.",
 				a.Name(), name, say.Prefixed(" of ", req.From)).
 				Hint("btrmesh status")
 		}
@@ -95,7 +96,7 @@ func (a *API) declareRoutines(ctx context.Context, inv *inventory.Inventory, req
 			}
 		}
 		if len(declared) == before {
-			return nil, control.Usage("%s has had no recent mass change whose size could count as normal.", name).
+			return nil, problem.Usage("%s has had no recent mass change whose size could count as normal.", name).
 				Fact("answer with --routine when the next one raises the alarm")
 		}
 	}
@@ -125,7 +126,7 @@ func routineFor(family []routineKeeper, changes incident.Changes) (model.Routine
 	for _, k := range family {
 		routine = max(routine, k.routine, model.Routine(k.chore))
 		if changes.In(k.share).Open().HasEvidence() {
-			return 0, control.Usage("files of %s were replaced by unreadable ones. Such a change cannot be routine.", k.share).
+			return 0, problem.Usage("files of %s were replaced by unreadable ones. Such a change cannot be routine.", k.share).
 				Hint("sudo btrmesh status").
 				Hint(shell.Command("if you encrypted them yourself: sudo btrmesh acknowledge %s", k.share))
 		}

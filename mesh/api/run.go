@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
@@ -89,7 +91,7 @@ func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(co
 // History lists outgoing and incoming runs, newest first. With req.All it covers the whole mesh.
 func (a *API) History(ctx context.Context, req control.HistoryRequest) ([]control.Run, error) {
 	if req.Send && req.Receive {
-		return nil, control.Usage("--send and --receive cannot be used together.")
+		return nil, problem.Usage("--send and --receive cannot be used together.")
 	}
 	list, err := a.localHistory(req)
 	if err != nil {
@@ -127,7 +129,7 @@ func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([
 	if findErr == nil {
 		return a.recorded(req, runsInto(r))
 	}
-	if control.AsError(findErr).Code == control.CodeAmbiguous {
+	if problem.AsError(findErr).Code == problem.CodeAmbiguous {
 		return nil, findErr
 	}
 	newest, err := state.Read(a.Store, func(tx *state.Tx) ([]state.Run, error) {
@@ -136,7 +138,7 @@ func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([
 	if err != nil {
 		return nil, err
 	}
-	one, none := control.Find("replica", req.Replica, newest, func(rec state.Run) string {
+	one, none := problem.Find("replica", req.Replica, newest, func(rec state.Run) string {
 		return rec.Share + "@" + a.Peers.NameOf(rec.Peer)
 	})
 	if none != nil {
@@ -187,7 +189,7 @@ func (a *API) sinceOf(s int64) time.Time {
 	if s <= 0 {
 		return time.Time{}
 	}
-	return a.Now().Add(-control.Seconds(float64(s)))
+	return a.Now().Add(-quantity.Seconds(float64(s)))
 }
 
 // recorded lists stored runs, newest first. With req.Failed it still reads all runs, to find the

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/places"
@@ -19,7 +20,7 @@ func (a *API) answerSection(ctx context.Context, peer certs.ID, body []byte) (wi
 	if err := json.Unmarshal(body, &req); err != nil || req.From < 0 {
 		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: "malformed query"}
 	}
-	ctx, silent := control.WithSilences(ctx)
+	ctx, silent := problem.WithSilences(ctx)
 	list, err := a.section(ctx, peer, req)
 	if err != nil {
 		return wire.Answer{}, err

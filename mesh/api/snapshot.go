@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -37,12 +39,12 @@ func (a *API) findSubject(ctx context.Context, given string) (snapshots.Subject,
 		return snapshots.Subject{Name: given, Tasks: seq.Filter(all, sameShare)}, nil
 	}
 	if shareErr == nil {
-		return snapshots.Subject{}, control.Errorf(control.CodeSnapshotNotFound,
+		return snapshots.Subject{}, problem.Errorf(problem.CodeSnapshotNotFound,
 			"%s has no task, so btrmesh keeps no snapshots of it.", share.Name).
 			Hint(shell.Command("sudo btrmesh task add %s --local-only --every 1h", given))
 	}
 	r, err := a.findReplica(ctx, given)
-	if err != nil && control.AsError(err).Code != control.CodeAmbiguous && !strings.Contains(given, "@") {
+	if err != nil && problem.AsError(err).Code != problem.CodeAmbiguous && !strings.Contains(given, "@") {
 		err = shareErr
 	}
 	return snapshots.OfReplica(r), err
@@ -133,7 +135,7 @@ func (a *API) acknowledge(
 		return control.SnapshotChange{}, err
 	}
 	shown := a.svc.View.SnapshotChange(subject.Name, change)
-	shown.Plan = dry.Would("acknowledge %s of %s", control.Count(int64(len(change.Snapshots)), "alarm"), subject.Name)
+	shown.Plan = dry.Would("acknowledge %s of %s", quantity.Count(int64(len(change.Snapshots)), "alarm"), subject.Name)
 	return shown, nil
 }
 

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
@@ -27,7 +28,7 @@ import (
 
 // filterStatus returns the parts of st that concern one appliance.
 func filterStatus(st control.Status, given string) (control.Status, error) {
-	about, err := control.Find("appliance", given, st.Appliances, func(p control.Appliance) string { return p.Name })
+	about, err := problem.Find("appliance", given, st.Appliances, func(p control.Appliance) string { return p.Name })
 	if err != nil {
 		return st, err
 	}
@@ -72,7 +73,7 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 func (a *API) askForGrants(ctx context.Context, tasks []control.Task) {
 	hasRefused := func(m certs.Member) bool {
 		return slices.ContainsFunc(tasks, func(t control.Task) bool {
-			return t.Enabled && t.Code == control.CodeNotGranted && t.Target == a.Peers.NameOf(m.ID)
+			return t.Enabled && t.Code == problem.CodeNotGranted && t.Target == a.Peers.NameOf(m.ID)
 		})
 	}
 	a.Peers.AskMembers(ctx, seq.Filter(a.Peers.Others(), hasRefused))

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
@@ -32,11 +33,11 @@ func (a *API) subjectOfStatus(ctx context.Context, st control.Status, req contro
 		return nil, nil
 	}
 	shares, noShare := a.findAnyShare(ctx, st, req.Appliance)
-	if noShare == nil || control.AsError(noShare).Code == control.CodeAmbiguous {
+	if noShare == nil || problem.AsError(noShare).Code == problem.CodeAmbiguous {
 		return shares, noShare
 	}
-	_, noAppliance := control.Find("appliance", req.Appliance, st.Appliances, func(p control.Appliance) string { return p.Name })
-	if noAppliance == nil || control.AsError(noAppliance).Code == control.CodeAmbiguous {
+	_, noAppliance := problem.Find("appliance", req.Appliance, st.Appliances, func(p control.Appliance) string { return p.Name })
+	if noAppliance == nil || problem.AsError(noAppliance).Code == problem.CodeAmbiguous {
 		return nil, noAppliance
 	}
 	var names []string
@@ -46,8 +47,8 @@ func (a *API) subjectOfStatus(ctx context.Context, st control.Status, req contro
 	for _, p := range st.Appliances {
 		names = append(names, p.Name)
 	}
-	e := control.Errorf(control.CodeApplianceNotFound, "there is no share or appliance %q.", req.Appliance)
-	if near := control.Nearest(req.Appliance, names); near != "" {
+	e := problem.Errorf(problem.CodeApplianceNotFound, "there is no share or appliance %q.", req.Appliance)
+	if near := problem.Nearest(req.Appliance, names); near != "" {
 		e.Msg += " Did you mean " + near + "?"
 	}
 	return nil, e.Hint("btrmesh share list --all").Hint("btrmesh appliance list")
@@ -151,7 +152,7 @@ func (a *API) describeShare(ctx context.Context, share control.ShareStatus, part
 	for _, subject := range subjects {
 		listing, err := a.svc.Snapshots.History(ctx, subject)
 		if err != nil {
-			control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: share.Pool, Reason: err.Error()})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: share.Pool, Reason: err.Error()})
 			continue
 		}
 		history = append(history, a.svc.View.Snapshots(noteGaps(ctx, listing))...)
@@ -170,7 +171,7 @@ func (a *API) describeShare(ctx context.Context, share control.ShareStatus, part
 func (a *API) historySubjects(ctx context.Context, share control.ShareStatus, parts []control.Protection) ([]snapshots.Subject, error) {
 	if share.Appliance == a.Name() {
 		subject, err := a.findSubject(ctx, share.Pool+":"+share.Share)
-		if err != nil && control.AsError(err).Exit == control.ExitNotFound { // it has no task
+		if err != nil && problem.AsError(err).Exit == problem.ExitNotFound { // it has no task
 			return nil, nil
 		}
 		return []snapshots.Subject{subject}, err

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/places"
@@ -86,7 +87,7 @@ func overMesh[T any](
 
 // survey queries members concurrently and returns their current or cached items in member order.
 // mark labels each item with its appliance and cache time. Members that do not answer are recorded
-// in ctx with control.NoteSilence.
+// in ctx with problem.NoteSilence.
 func survey[T any](
 	ctx context.Context, a *API, asked []certs.Member, req places.Request,
 	mark func(item *T, of string, at time.Time),
@@ -129,7 +130,7 @@ func queryMember[T any](ctx context.Context, a *API, m certs.Member, req places.
 		a.Log.Debug("member query failed", "peer", m.Name, "section", req.Section, "err", err)
 	}
 	last := a.Memory.get(memoryKey{m.ID, req.Section})
-	control.NoteSilence(ctx, control.Silence{Appliance: m.Name, Reason: why, AsOf: last.at})
+	problem.NoteSilence(ctx, problem.Silence{Appliance: m.Name, Reason: why, AsOf: last.at})
 	items, _ = last.items.([]T) // a section always has the same item type
 	return items, last.at
 }
@@ -166,7 +167,7 @@ func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req places.R
 // noteGaps returns the items of a listing, and records its gaps for the head of the response.
 func noteGaps[T any](ctx context.Context, listing model.Listing[T]) []T {
 	for _, gap := range listing.Gaps {
-		control.NoteSilence(ctx, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
 	}
 	return listing.Items
 }

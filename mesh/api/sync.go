@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/peers"
@@ -58,12 +59,12 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		return errNothingSent(place.given)
 	}
 	if len(all) == 0 && len(scope) == 0 && len(planned) == 0 && a.awaitsRecovery() {
-		return control.Errorf(control.CodeTaskNotFound, "the shares of this appliance have not been recovered yet.").
+		return problem.Errorf(problem.CodeTaskNotFound, "the shares of this appliance have not been recovered yet.").
 			Hint(step.Recover().String())
 	}
 	if err := scope.checkProtected(selected, planned); err != nil {
 		if len(all) == 0 && len(scope) == 0 {
-			return a.withFirstStep(ctx, control.AsError(err))
+			return a.withFirstStep(ctx, problem.AsError(err))
 		}
 		return a.explainStopped(err, selected)
 	}
@@ -230,8 +231,8 @@ func (a *API) applyPolicies(ctx context.Context, scope syncScope, place syncPlac
 		if !scope.has(g.Share.PoolName, g.Share.Name) || !place.lacks(g, policies) {
 			continue
 		}
-		problem, hint := a.svc.View.Shortage(g)
-		e := control.Errorf(control.CodeSyncIncomplete, "a copy has no place: %s.", problem)
+		trouble, hint := a.svc.View.Shortage(g)
+		e := problem.Errorf(problem.CodeSyncIncomplete, "a copy has no place: %s.", trouble)
 		if hint != "" {
 			e = e.Hint(hint)
 		}

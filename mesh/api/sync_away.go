@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
@@ -28,7 +29,7 @@ func (a *API) failUncopied(ctx context.Context, all []tasks.Syncing, copies []co
 }
 
 // awayError returns nil if a sync can do without a place that is away. places are all those of its subvolume.
-func (a *API) awayError(ctx context.Context, away tasks.Syncing, places []tasks.Syncing) *control.Error {
+func (a *API) awayError(ctx context.Context, away tasks.Syncing, places []tasks.Syncing) *problem.Error {
 	var present, absent []state.Task // a present place has taken the copy, or fails the sync by itself
 	for _, one := range places {
 		if one.State == tasks.SyncAway {
@@ -49,7 +50,7 @@ func (a *API) awayError(ctx context.Context, away tasks.Syncing, places []tasks.
 	for _, t := range seq.Filter(absent, takesAsMuch) {
 		isCopied, err := a.svc.Source.HasPresentState(ctx, t.Name, present)
 		if err != nil {
-			return control.Errorf(control.CodeSyncIncomplete, "it is away, and the share cannot be compared with its last copy: %s.", err).
+			return problem.Errorf(problem.CodeSyncIncomplete, "it is away, and the share cannot be compared with its last copy: %s.", err).
 				Hint("btrmesh status")
 		}
 		if isCopied {
@@ -60,16 +61,16 @@ func (a *API) awayError(ctx context.Context, away tasks.Syncing, places []tasks.
 }
 
 // errNotTaken explains that no place stands in for one that is away. filtered are the tasks whose places are there.
-func (a *API) errNotTaken(away tasks.Syncing, filtered []state.Task) *control.Error {
+func (a *API) errNotTaken(away tasks.Syncing, filtered []state.Task) *problem.Error {
 	others := "no other place took the copy"
 	if len(filtered) > 0 {
 		others = "the other places leave files out"
 	}
 	if !away.Asleep {
-		return control.Errorf(control.CodePoolAbsent, "the disk is not mounted, and %s.", others).
+		return problem.Errorf(problem.CodePoolAbsent, "the disk is not mounted, and %s.", others).
 			Hint("plug in and mount a disk, then: sudo btrmesh sync")
 	}
 	name := a.Peers.NameOf(away.Task.Target)
-	return control.Errorf(control.CodePeerUnreachable, "%s is off, and %s.", name, others).
+	return problem.Errorf(problem.CodePeerUnreachable, "%s is off, and %s.", name, others).
 		Hint("switch " + name + " on, then: sudo btrmesh sync")
 }

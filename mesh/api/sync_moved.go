@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -11,15 +12,15 @@ import (
 )
 
 // explainMove returns the error for a local task whose share is part of one of the moves, or nil.
-func (a *API) explainMove(code string, moves []sharetree.Move, task string) *control.Error {
+func (a *API) explainMove(code string, moves []sharetree.Move, task string) *problem.Error {
 	for _, m := range moves {
 		if m.From.Appliance != a.Me || m.Stage == sharetree.LiveTwice || !m.Includes(task) {
 			continue
 		}
 		target := a.Peers.NameOf(m.Target)
-		e := control.Errorf(code, "the share was handed over to %s.", target)
+		e := problem.Errorf(code, "the share was handed over to %s.", target)
 		if m.Stage == sharetree.TakenOver {
-			e = control.Errorf(code, "%s has taken the share over in a failover. Keep clients away from it here.", target)
+			e = problem.Errorf(code, "%s has taken the share over in a failover. Keep clients away from it here.", target)
 		}
 		e.Hints = step.Hints(a.svc.View.Adviser.ForMove(m, seq.Filter(moves, m.GoesWith)...)...)
 		return e
@@ -40,8 +41,8 @@ func (a *API) adviseOnMoved(copies []control.SyncCopy) {
 
 // explainStopped replaces the advice to enable tasks if they have stopped because their share has moved.
 func (a *API) explainStopped(err error, selected []state.Task) error {
-	e := control.AsError(err)
-	if e.Code != control.CodeTaskDisabled {
+	e := problem.AsError(err)
+	if e.Code != problem.CodeTaskDisabled {
 		return err
 	}
 	moves := sharetree.Of(a.svc.Inventory.Current()).Moves()

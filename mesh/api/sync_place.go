@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -83,7 +84,7 @@ func (a *API) placeAt(ctx context.Context, path string) (string, error) {
 }
 
 func errNothingSent(place string) error {
-	return control.Errorf(control.CodeTaskNotFound, "no enabled task sends copies to %s.", place).
+	return problem.Errorf(problem.CodeTaskNotFound, "no enabled task sends copies to %s.", place).
 		Hint("btrmesh task list").Hint(shell.Command("to start: sudo btrmesh protect --to %s", place))
 }
 
@@ -93,9 +94,9 @@ func (a *API) failAway(copies []control.SyncCopy) {
 		switch {
 		case c.Result != control.ResultAway:
 		case strings.HasPrefix(c.Place, a.Name()+":"):
-			copies[i].Error = control.Errorf(control.CodePoolAbsent, "the disk is not mounted.").Hint("plug it in and mount it, then repeat the command")
+			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "the disk is not mounted.").Hint("plug it in and mount it, then repeat the command")
 		default:
-			copies[i].Error = control.Errorf(control.CodePoolAbsent, "its appliance is off, or the disk is not mounted there.").
+			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "its appliance is off, or the disk is not mounted there.").
 				Hint("bring it back, then repeat the command")
 		}
 	}

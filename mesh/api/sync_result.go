@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -36,7 +36,7 @@ func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Prote
 			if c == nil {
 				continue
 			}
-			if steps := a.svc.View.Adviser.ForRunOfGone(whole, t, c.Error.Code == control.CodeNotASubvolume); len(steps) > 0 {
+			if steps := a.svc.View.Adviser.ForRunOfGone(whole, t, c.Error.Code == problem.CodeNotASubvolume); len(steps) > 0 {
 				c.Error = copyOfError(c.Error)
 				c.Error.Hints = step.Hints(steps...)
 			}
@@ -59,13 +59,13 @@ func (a *API) adviseOnAbsent(ended []tasks.Syncing, copies []control.SyncCopy) {
 }
 
 // missingShareCodes are the failures of a run whose share is deleted or replaced.
-var missingShareCodes = []string{control.CodeShareNotFound, control.CodeNoCommonSnapshot, control.CodeNotASubvolume}
+var missingShareCodes = []string{problem.CodeShareNotFound, problem.CodeNoCommonSnapshot, problem.CodeNotASubvolume}
 
 // omittedParts returns the nested subvolumes that no task copies.
 func omittedParts(assessed []health.Protection) (copies []control.SyncCopy) {
 	for _, p := range assessed {
 		for _, part := range p.Omits {
-			e := control.Errorf(control.CodeSyncIncomplete, "no task copies this nested subvolume.").Hint("btrmesh status")
+			e := problem.Errorf(problem.CodeSyncIncomplete, "no task copies this nested subvolume.").Hint("btrmesh status")
 			copies = append(copies, control.SyncCopy{Share: p.Name + "/" + part, Result: control.ResultFailed, Error: e})
 		}
 	}
@@ -148,17 +148,17 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 	case tasks.SyncAway:
 		shown.Result = control.ResultAway
 	case tasks.SyncRetired:
-		shown.Error = control.Errorf(control.CodeSyncIncomplete, "its task was stopped during the sync, and no other place took the copy.").
+		shown.Error = problem.Errorf(problem.CodeSyncIncomplete, "its task was stopped during the sync, and no other place took the copy.").
 			Hint("sudo btrmesh sync")
 	case tasks.SyncRefused, tasks.SyncOffline:
-		shown.Error = control.AsError(one.Err)
+		shown.Error = problem.AsError(one.Err)
 	}
 	return shown
 }
 
 // runError explains why the run of a sync failed.
-func (a *API) runError(one tasks.Syncing) *control.Error {
-	e := fail.OfRun(a.svc.View.Run(one.Run))
+func (a *API) runError(one tasks.Syncing) *problem.Error {
+	e := control.RunError(a.svc.View.Run(one.Run))
 	if len(e.Hints) > 0 || !contact.WasLost(one.Run) {
 		return e
 	}
@@ -169,8 +169,8 @@ func (a *API) runError(one tasks.Syncing) *control.Error {
 }
 
 // blockedError explains why t cannot run. If one of its local pools is unusable, the hints of that pool come first.
-func (a *API) blockedError(t state.Task, reason string) *control.Error {
-	e := control.Errorf(control.CodeSyncIncomplete, "%s.", strings.TrimSuffix(reason, "."))
+func (a *API) blockedError(t state.Task, reason string) *problem.Error {
+	e := problem.Errorf(problem.CodeSyncIncomplete, "%s.", strings.TrimSuffix(reason, "."))
 	local := []string{t.PoolName}
 	if t.Target == a.Me {
 		local = append(local, t.TargetPool)
@@ -193,7 +193,7 @@ func failsSync(c control.SyncCopy) bool { return c.Error != nil }
 const maxSyncHints = 4
 
 // syncError names each place and cause once, with the shares that it affects. It returns nil if nothing failed.
-func syncError(copies []control.SyncCopy) *control.Error {
+func syncError(copies []control.SyncCopy) *problem.Error {
 	type cause struct{ place, text string }
 	failed := seq.Filter(copies, failsSync)
 	if len(failed) == 0 {
@@ -210,7 +210,7 @@ func syncError(copies []control.SyncCopy) *control.Error {
 		}
 		shares[key] = append(shares[key], c.Share)
 	}
-	e := control.Errorf(control.CodeSyncIncomplete, "not everything was copied.")
+	e := problem.Errorf(problem.CodeSyncIncomplete, "not everything was copied.")
 	for _, key := range causes {
 		subject := btrfs.Some(shares[key])
 		if key.place != "" {

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -47,9 +48,9 @@ func (s syncScope) checkProtected(selected []state.Task, planned []control.SyncC
 	isEnabled := func(t state.Task) bool { return t.Enabled }
 	if len(s) == 0 && len(planned) == 0 && !slices.ContainsFunc(selected, isEnabled) {
 		if len(selected) > 0 {
-			return control.Errorf(control.CodeTaskDisabled, "all tasks are disabled.").Hint("btrmesh task list")
+			return problem.Errorf(problem.CodeTaskDisabled, "all tasks are disabled.").Hint("btrmesh task list")
 		}
-		return control.Errorf(control.CodeTaskNotFound, "no share of this appliance is protected yet.").Hint("sudo btrmesh protect")
+		return problem.Errorf(problem.CodeTaskNotFound, "no share of this appliance is protected yet.").Hint("sudo btrmesh protect")
 	}
 	for _, root := range s {
 		own := seq.Filter(selected, func(t state.Task) bool { return root.is(t.PoolName, t.Share) })
@@ -59,7 +60,7 @@ func (s syncScope) checkProtected(selected []state.Task, planned []control.SyncC
 		case len(own) > 0:
 			return fail.TaskDisabled(own[0].Name)
 		default:
-			return control.Errorf(control.CodeTaskNotFound, "%s is not protected yet.", root.given).
+			return problem.Errorf(problem.CodeTaskNotFound, "%s is not protected yet.", root.given).
 				Hint(shell.Command("sudo btrmesh protect %s", root.given))
 		}
 	}
@@ -79,7 +80,7 @@ func (a *API) findSyncScope(ctx context.Context, given []string) (syncScope, err
 		if notFound == nil {
 			root.pool = pool.Name
 			root.names = []string{share.Name}
-		} else if own = tasksOfShare(all, name); len(own) == 0 || control.AsError(notFound).Code == control.CodeAmbiguous {
+		} else if own = tasksOfShare(all, name); len(own) == 0 || problem.AsError(notFound).Code == problem.CodeAmbiguous {
 			return nil, notFound
 		}
 		for _, t := range seq.Filter(own, func(t state.Task) bool { return t.Phase != task.Archived }) {

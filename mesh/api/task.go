@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
@@ -62,7 +63,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 		return control.TaskChange{}, err
 	}
 	if len(req.Set) == 0 || string(req.Set) == "{}" {
-		return control.TaskChange{}, control.Usage("no setting to change was given.").Hint("btrmesh task edit --help")
+		return control.TaskChange{}, problem.Usage("no setting to change was given.").Hint("btrmesh task edit --help")
 	}
 	patch, err := tasks.ParsePatch(req.Set)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tasks"
@@ -29,7 +31,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 		return control.TaskChange{}, err
 	}
 	if pool != "" && pool != req.Pool {
-		return control.TaskChange{}, control.Usage("two target pools were given: %s and %s.", pool, req.Pool)
+		return control.TaskChange{}, problem.Usage("two target pools were given: %s and %s.", pool, req.Pool)
 	}
 	bound, err := a.bindIgnoredOf(ctx, &req.TaskSettings)
 	if err != nil {
@@ -51,7 +53,7 @@ func (a *API) resolveEnds(ctx context.Context, share, to, pool string, localOnly
 	}
 	ends.Settings = setting.Defaults(localOnly)
 	if localOnly && (to != "" || pool != "" || !ends.From.IsZero()) {
-		return tasks.Ends{}, control.Usage("a local-only task takes a share and no target.")
+		return tasks.Ends{}, problem.Usage("a local-only task takes a share and no target.")
 	}
 	if localOnly {
 		return ends, nil
@@ -118,7 +120,7 @@ func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
 	if t.LocalOnly {
 		would := &control.Plan{Would: "add task " + t.Name}
 		for _, s := range seq.Filter(setting.All, func(s setting.Setting) bool { return s.Local }) {
-			would.Facts = append(would.Facts, control.Fact{Name: s.Name, Text: s.Show(t.Settings, control.IEC)})
+			would.Facts = append(would.Facts, control.Fact{Name: s.Name, Text: s.Show(t.Settings, quantity.IEC)})
 		}
 		return would
 	}

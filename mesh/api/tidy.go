@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tidy"
 	"btrmesh/mesh/core/control"
@@ -12,7 +13,7 @@ import (
 // Tidy deletes what ended failovers have left on this appliance.
 func (a *API) Tidy(ctx context.Context, req control.Tidy) (control.Tidied, error) {
 	if len(req.Shares) > maxNamedShares {
-		return control.Tidied{}, control.Usage("at most %d shares can be named.", maxNamedShares)
+		return control.Tidied{}, problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
 	result, err := a.svc.Tidy.Failovers(ctx, req.Shares, req.DryRun)
 	if err != nil {
@@ -50,7 +51,7 @@ func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere 
 			shown.Deleted = append(shown.Deleted, leftover)
 			continue
 		}
-		refusal := control.AsError(item.Kept)
+		refusal := problem.AsError(item.Kept)
 		leftover.Reason = refusal.Msg
 		leftover.Hints = refusal.Hints
 		shown.Kept = append(shown.Kept, leftover)

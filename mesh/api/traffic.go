@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/traffic"
 )
@@ -20,7 +22,7 @@ func (a *API) Totals(_ context.Context, req control.TotalsRequest) ([]control.To
 	case control.RangeYear:
 		bounds = traffic.LastMonths(now, 12)
 	default:
-		return nil, control.Usage("the range must be day, month or year, not %q.", control.Plain(string(req.Range)))
+		return nil, problem.Usage("the range must be day, month or year, not %q.", shell.Plain(string(req.Range)))
 	}
 	totals, err := a.svc.Traffic.Totals(bounds)
 	if err != nil {

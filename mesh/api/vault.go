@@ -7,9 +7,11 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/vaultjobs"
@@ -88,7 +90,7 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	change.Vault.Parts = sharetree.OfNames(added.Shares).Nested()
 	if added.Foreign > 0 && !req.MustExist { // a recovery says so in its plan
 		change.Warnings = append(change.Warnings,
-			"it has "+control.Count(int64(added.Foreign), "snapshot")+" of other programs, which btrmesh neither restores nor deletes")
+			"it has "+quantity.Count(int64(added.Foreign), "snapshot")+" of other programs, which btrmesh neither restores nor deletes")
 	}
 	if req.DryRun {
 		return change, nil
@@ -112,7 +114,7 @@ func (a *API) vaultRequest(ctx context.Context, req control.AddVault) (resolved 
 	resolved = vaultpool.Request{Name: req.Name, ReadData: req.ReadData, MustExist: req.MustExist, TakeOver: req.TakeOver, DryRun: req.DryRun}
 	resolved.SkipDamaged = req.SkipDamaged
 	if req.Name == "" && !req.MustExist {
-		return vaultpool.Request{}, control.Usage("give the vault a name.")
+		return vaultpool.Request{}, problem.Usage("give the vault a name.")
 	}
 	if resolved.Location, resolved.Invite, err = parseVaultLocation(req); err != nil {
 		return vaultpool.Request{}, err
@@ -123,7 +125,7 @@ func (a *API) vaultRequest(ctx context.Context, req control.AddVault) (resolved 
 		}
 	}
 	if resolved.Invite != nil && resolved.Invite.Matches(a.Me) {
-		return vaultpool.Request{}, control.Usage("%s created this code. Use it on your friend's appliance.", a.Name())
+		return vaultpool.Request{}, problem.Usage("%s created this code. Use it on your friend's appliance.", a.Name())
 	}
 	if resolved.CACert, err = vaultpool.ParseCACert(req.CACert); err != nil {
 		return vaultpool.Request{}, err
@@ -141,10 +143,10 @@ func (a *API) vaultRequest(ctx context.Context, req control.AddVault) (resolved 
 	}
 	if req.AsOf != "" {
 		if resolved.AsOf, err = parse.Moment(req.AsOf, a.Now().In(a.Zone())); err != nil {
-			return vaultpool.Request{}, control.Usage("--as-of: %v.", err)
+			return vaultpool.Request{}, problem.Usage("--as-of: %v.", err)
 		}
 		if resolved.AsOf.After(a.Now().AddDate(0, 0, 1)) { // a date stands for the end of its day
-			return vaultpool.Request{}, control.Usage("--as-of lies in the future. Name a time before the attack.")
+			return vaultpool.Request{}, problem.Usage("--as-of lies in the future. Name a time before the attack.")
 		}
 	}
 	return resolved, nil
@@ -155,7 +157,7 @@ func parseVaultLocation(req control.AddVault) (vaultpool.Location, *certs.Invite
 	_, isCode := certs.PurposeOf(req.Location)
 	switch {
 	case !isCode && req.At != "":
-		return "", nil, control.Usage("--at goes only with the code from a friend.")
+		return "", nil, problem.Usage("--at goes only with the code from a friend.")
 	case !isCode:
 		location, err := vaultpool.ParseAddress(req.Location, req.Credentials)
 		return location, nil, err
@@ -165,7 +167,7 @@ func parseVaultLocation(req control.AddVault) (vaultpool.Location, *certs.Invite
 		return "", nil, err
 	}
 	if req.At == "" {
-		return "", nil, control.Usage("a code needs --at HOST: the address of your friend's appliance, or of its gateway.")
+		return "", nil, problem.Usage("a code needs --at HOST: the address of your friend's appliance, or of its gateway.")
 	}
 	location, err := vaultpool.FriendLocation(invite, req.At)
 	return location, &invite, err
@@ -276,7 +278,7 @@ func (a *API) LimitVault(_ context.Context, req control.LimitVault) (control.Vau
 	}
 	change := control.VaultChange{Known: true, Unchanged: old == req.LimitBytesPerSecond}
 	change.Plan = req.Would("set the bandwidth limit for vault %s to %s instead of %s",
-		v.Name(), control.IEC.Limit(req.LimitBytesPerSecond), control.IEC.Limit(old))
+		v.Name(), quantity.IEC.Limit(req.LimitBytesPerSecond), quantity.IEC.Limit(old))
 	change.Vault, err = a.showVault(v)
 	return change, err
 }
@@ -307,7 +309,7 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 }
 
 // errOfCheck returns the error for a vault that lacks data or our key after its repair, or nil.
-func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *control.Error {
+func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *problem.Error {
 	const maxListed = 10
 	if len(c.Damaged)+c.LostSnapshots == 0 {
 		if v.State().KeyRevoked {
@@ -315,10 +317,10 @@ func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *control.Error
 		}
 		return nil
 	}
-	e := control.Errorf(control.CodeReplicaDamaged, "vault %s has lost data: %s damaged, and %d disappeared.",
-		v.Name(), control.Count(int64(len(c.Damaged)), "snapshot"), c.LostSnapshots)
+	e := problem.Errorf(problem.CodeReplicaDamaged, "vault %s has lost data: %s damaged, and %d disappeared.",
+		v.Name(), quantity.Count(int64(len(c.Damaged)), "snapshot"), c.LostSnapshots)
 	if c.FoundHarm() {
-		e = e.Fact("this check found %s", control.Count(int64(c.HarmedFiles+c.PutBack+c.LostSnapshots), "missing or altered file"))
+		e = e.Fact("this check found %s", quantity.Count(int64(c.HarmedFiles+c.PutBack+c.LostSnapshots), "missing or altered file"))
 	} else {
 		e = e.Fact("this check found nothing new")
 	}

@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/mesh/text/say"
@@ -14,7 +16,7 @@ import (
 func parseKey(text string) (recoverykey.Key, error) {
 	key := recoverykey.Typed(text)
 	if key.IsZero() {
-		return key, control.Errorf(control.CodeWrongKey, "the recovery key is empty.")
+		return key, problem.Errorf(problem.CodeWrongKey, "the recovery key is empty.")
 	}
 	return key, nil
 }
@@ -82,7 +84,7 @@ func (a *API) RekeyVault(ctx context.Context, req control.RekeyVault) (control.V
 	}
 	if result.OtherKeys > 0 {
 		change.Warnings = append(change.Warnings,
-			"the vault keeps "+control.Count(int64(result.OtherKeys), "other key")+"; see restic key list, and restic key remove")
+			"the vault keeps "+quantity.Count(int64(result.OtherKeys), "other key")+"; see restic key list, and restic key remove")
 	}
 	if !req.DryRun {
 		change.Sheet = new(a.sheetOf(result.Vault))

@@ -9,8 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // moveDelay lets a browser load the page that announces a new address before the old one closes.
@@ -90,12 +91,12 @@ func (s *Server) changePassword(*http.Request) (*form, error) {
 	var current string
 	wanted := &field{
 		Name: "new-password", Label: "New password", Kind: secretField, Login: &loginInput{"new-password", s.API.Name()},
-		Help: "At least " + strconv.Itoa(minPasswordLength) + " characters.", read: into(&req.Password, verbatim), codes: []string{control.CodeUsage},
+		Help: "At least " + strconv.Itoa(minPasswordLength) + " characters.", read: into(&req.Password, verbatim), codes: []string{problem.CodeUsage},
 	}
 	repeated := &field{Name: "repeated-password", Label: "Repeat the new password", Kind: secretField, Login: &loginInput{Autocomplete: "new-password"}}
 	repeated.read = func(_, text string) error {
 		if text != req.Password {
-			return control.Usage("the passwords differ.")
+			return problem.Usage("the passwords differ.")
 		}
 		return nil
 	}
@@ -108,13 +109,13 @@ func (s *Server) changePassword(*http.Request) (*form, error) {
 		f.Fields = slices.Insert(f.Fields, 0, &field{
 			Name: "current-password", Label: "Current password", Kind: secretField, Login: &loginInput{Autocomplete: "current-password"},
 			read: into(&current, verbatim),
-			Help: "If you forgot it, root can set a new one with: btrmesh web password", codes: []string{control.CodeNeedsRoot},
+			Help: "If you forgot it, root can set a new one with: btrmesh web password", codes: []string{problem.CodeNeedsRoot},
 		})
 	}
 	f.submit = func(ctx context.Context) (outcome, error) {
 		if stored.Password.Hash != nil {
 			if err := s.sessions.checkPassword(current, stored.Password); err != nil {
-				return outcome{}, control.Errorf(control.CodeNeedsRoot, "%s", control.AsError(err).Msg)
+				return outcome{}, problem.Errorf(problem.CodeNeedsRoot, "%s", problem.AsError(err).Msg)
 			}
 		}
 		_, err := s.SetPassword(ctx, req)
@@ -171,7 +172,7 @@ func (s *Server) changeListen(r *http.Request) (*form, error) {
 func parsePort(_, text string) (string, error) {
 	text, _ = trimmed("", text)
 	if n, err := strconv.ParseUint(text, 10, 16); err != nil || n == 0 {
-		return "", control.Usage("give a number from 1 to 65535.")
+		return "", problem.Usage("give a number from 1 to 65535.")
 	}
 	return text, nil
 }
@@ -179,7 +180,7 @@ func parsePort(_, text string) (string, error) {
 // listenWarnings says who loses access with a new address, and how to get it back.
 func (s *Server) listenWarnings(address string, now shownAccess) ([]string, error) {
 	if address != off && !isLocal(address) && !now.HasPassword {
-		return nil, control.Errorf(fail.WebPasswordNeeded(address).Code, "the web UI needs a password first. Set one under Access.")
+		return nil, problem.Errorf(fail.WebPasswordNeeded(address).Code, "the web UI needs a password first. Set one under Access.")
 	}
 	if err := s.checkListen(address); err != nil {
 		return nil, err

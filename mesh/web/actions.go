@@ -6,7 +6,8 @@ import (
 	"maps"
 	"net/http"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // actions maps the values of the parameter "do" to the functions that build their forms. Building
@@ -155,12 +156,12 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action string) {
 	build, known := actions[action]
 	if !known {
-		s.fail(w, r, control.Usage("unknown action %q.", control.Plain(action)))
+		s.fail(w, r, problem.Usage("unknown action %q.", shell.Plain(action)))
 		return
 	}
 	built, err := build(s, r)
 	if err != nil {
-		fault := control.AsError(err)
+		fault := problem.AsError(err)
 		s.write(w, r, "fault", fault.Status(), page{Tab: v.tab, Fault: fault, OtherWay: &otherWay{Label: "Go back", URL: v.url(r)}})
 		return
 	}
@@ -192,7 +193,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 			return
 		}
 		if !errors.Is(err, errUnconfirmed) {
-			status = control.AsError(err).Status()
+			status = problem.AsError(err).Status()
 		}
 	}
 	if submitted {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -32,7 +33,7 @@ func (s *Server) addMailChannel(*http.Request) (*form, error) {
 	req := &control.AddAlertChannel{Kind: "mail"}
 	server := func(_, text string) (string, error) {
 		if alert.HasPassword(text) {
-			return "", control.Usage("give the password in its own field.")
+			return "", problem.Usage("give the password in its own field.")
 		}
 		return required("", text)
 	}
@@ -88,12 +89,12 @@ func (s *Server) snooze(r *http.Request) (*form, error) {
 			{Name: "for", Label: "Duration", Default: "1 day", Help: "For example 2 hours or 1 week.", read: into(&req.Seconds, seconds)},
 			{
 				Name: "only-appliance", Label: "Only about this appliance", Kind: selectField, Options: appliances,
-				read: into(&req.Appliance, trimmed), codes: []string{control.CodeApplianceNotFound},
+				read: into(&req.Appliance, trimmed), codes: []string{problem.CodeApplianceNotFound},
 			},
 			{
 				Name: "only-share", Label: "Only about this share", Kind: selectField, Options: shares,
 				Help: "Choose an appliance or a share, or neither to snooze all alerts.",
-				read: into(&req.Share, verbatim), codes: []string{control.CodeShareNotFound},
+				read: into(&req.Share, verbatim), codes: []string{problem.CodeShareNotFound},
 			},
 		},
 		submit: func(ctx context.Context) (outcome, error) {

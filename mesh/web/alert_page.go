@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 )
@@ -63,7 +64,7 @@ func channelTone(c control.AlertChannel) tone {
 
 func (s *Server) sendTestAlert(*http.Request) (*form, error) {
 	if s.TestAlerts == nil {
-		return nil, control.Usage("no alerts are configured.")
+		return nil, problem.Usage("no alerts are configured.")
 	}
 	return &form{
 		Title: "Send a test alert", Button: "Send test alert",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -25,7 +26,7 @@ func (s *Server) setReport(r *http.Request) (*form, error) {
 	}
 	i := slices.IndexFunc(alerts.Channels, func(c control.AlertChannel) bool { return c.Name == req.Name })
 	if i < 0 {
-		return nil, control.Fail(control.CodeChannelNotFound)
+		return nil, problem.Fail(problem.CodeChannelNotFound)
 	}
 	return &form{
 		Title: "Reports to " + req.Name, Button: "Save", Fields: []*field{reportField(&req.Report, alerts.Channels[i].Report)},

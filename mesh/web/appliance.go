@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -32,7 +33,7 @@ func (s *Server) sessionInvite(r *http.Request) (*control.Invite, error) {
 		return nil, nil
 	}
 	invite, err := s.API.InviteNumber(made.Number)
-	if err != nil && control.AsError(err).Code == control.CodeInviteNotFound {
+	if err != nil && problem.AsError(err).Code == problem.CodeInviteNotFound {
 		return nil, nil
 	}
 	if err != nil {

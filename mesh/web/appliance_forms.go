@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 )
@@ -15,7 +16,7 @@ func (s *Server) receiveIntoField(r *http.Request, to *string) (*field, error) {
 	f := &field{
 		Name: "receive_into", Label: "Accept copies into pool", Kind: selectField, Options: s.poolOptions("Accept no copies", pools),
 		Help: "Lets the other appliance keep its copies here. It cannot read your shares.", read: into(to, verbatim),
-		codes: []string{control.CodePoolNotFound, control.CodePoolAbsent},
+		codes: []string{problem.CodePoolNotFound, problem.CodePoolAbsent},
 	}
 	if r.Method == http.MethodGet {
 		f.Value = roomiestPool(pools)
@@ -58,8 +59,8 @@ func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*f
 			Name: "line", Label: "Invitation", Kind: linesField, Help: "Paste the line that the other appliance shows.",
 			read: into(&pasted, required),
 			codes: []string{
-				control.CodeUsage, control.CodeBadAddress, control.CodePeerUnreachable, control.CodeInviteMismatch,
-				control.CodeInviteExpired, control.CodeInviteRefused, control.CodeInviteUsed,
+				problem.CodeUsage, problem.CodeBadAddress, problem.CodePeerUnreachable, problem.CodeInviteMismatch,
+				problem.CodeInviteExpired, problem.CodeInviteRefused, problem.CodeInviteUsed,
 			},
 		}, pool, {
 			Name: "address", Label: "Address of the other appliance", Advanced: true, read: into(&address, trimmed),
@@ -101,7 +102,7 @@ func (s *Server) setSite(r *http.Request) (*form, error) {
 	return &form{
 		Title: "Site of " + s.API.Name(), Button: "Save",
 		Fields: []*field{{
-			Name: "site", Label: "Site", Value: site.Site, read: into(&site.Site, trimmed), codes: []string{control.CodeUsage},
+			Name: "site", Label: "Site", Value: site.Site, read: into(&site.Site, trimmed), codes: []string{problem.CodeUsage},
 			Help: "For example home or office. Policies prefer to put copies at different sites.",
 		}},
 		submit: func(ctx context.Context) (outcome, error) {

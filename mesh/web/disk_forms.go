@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
@@ -75,7 +76,7 @@ func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *s
 	})
 	f := &field{
 		Name: "pool", Label: "Disk", Kind: selectField, Options: s.poolOptions("Choose…", pools), read: into(disk, required),
-		Help: "If it is missing, mount it below /mnt or /media, and reload this page.", codes: []string{control.CodePoolNotFound},
+		Help: "If it is missing, mount it below /mnt or /media, and reload this page.", codes: []string{problem.CodePoolNotFound},
 	}
 	var unused []string
 	for _, d := range s.API.Destinations(ctx) {

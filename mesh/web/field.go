@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 )
 
 // fieldKind selects the control of a field. The zero value is a line of text. There is no kind for
@@ -30,7 +30,7 @@ type field struct {
 	Help         string
 	Options      []option // of a selectField
 	Advanced     bool     // collapsed unless it needs attention
-	Error        *control.Error
+	Error        *problem.Error
 	Group        fieldGroup  // of a field with several inputs
 	Login        *loginInput // of a secretField for the password of the web UI
 	OneOfSeveral bool        // of a secretField that is next to others, so it gets no user name of its own for password managers
@@ -45,7 +45,7 @@ type field struct {
 
 	survivesError bool // of input that no page repeats; see keptSecrets
 
-	ask func(*control.Error) *question // turns one of codes into a question, unless it returns nil; may be nil
+	ask func(*problem.Error) *question // turns one of codes into a question, unless it returns nil; may be nil
 
 	// These serve formState.narrow.
 	partOf    string // the field whose decision includes this one, if any
@@ -118,7 +118,7 @@ func trimmed(_, text string) (string, error) { return strings.TrimSpace(text), n
 
 func required(_, text string) (string, error) {
 	if text == "" {
-		return "", control.Usage("this field is required.")
+		return "", problem.Usage("this field is required.")
 	}
 	return strings.TrimSpace(text), nil
 }

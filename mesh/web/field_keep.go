@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/setting"
 )
 
@@ -42,13 +42,13 @@ func (g *keepGroup) join(inputs url.Values) string {
 		g.posted = append(g.posted, in)
 		switch {
 		case in.Invalid:
-			g.err = control.Usage("%s must be a whole number from 0 to %d.", in.Label, setting.MaxKeepCount)
+			g.err = problem.Usage("%s must be a whole number from 0 to %d.", in.Label, setting.MaxKeepCount)
 		case count > 0:
 			rules = append(rules, in.Rule+"="+strconv.Itoa(count))
 		}
 	}
 	if g.err == nil && len(rules) == 0 {
-		g.err = control.Usage("give at least one number above 0.")
+		g.err = problem.Usage("give at least one number above 0.")
 		g.posted[0].Invalid = true
 	}
 	return strings.Join(rules, ",")

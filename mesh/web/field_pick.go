@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // pickField shows a list of names as checkboxes. Names without a checkbox, such as patterns, stay text.
@@ -30,7 +30,7 @@ func newPickField(name, label string, g *pickGroup, to *[]string) *field {
 		read: func(what, text string) error {
 			names, err := g.parseNames(what, text)
 			if err == nil && g.wantsSome && len(names) == 0 {
-				return control.Usage("nothing is ticked. Tick at least one, or choose “%s”.", g.Any)
+				return problem.Usage("nothing is ticked. Tick at least one, or choose “%s”.", g.Any)
 			}
 			*to = names
 			return err

@@ -7,13 +7,16 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
 // location is a path in a share or replica.
 type location struct {
 	Share string // the address of a subject
-	Path  string // relative to the share, in the form of control.EscapePath; empty for its root
+	Path  string // relative to the share, in the form of shell.EscapePath; empty for its root
 	At    string // a snapshot or time; empty for the newest snapshot that has Path
 }
 
@@ -25,7 +28,7 @@ func locationOf(r *http.Request) location {
 func cleanPath(given string) string { return path.Clean("/" + given)[1:] }
 
 // address returns the path for the API.
-func (l location) address() string { return path.Join(control.EscapePath(l.Share), l.Path) }
+func (l location) address() string { return path.Join(shell.EscapePath(l.Share), l.Path) }
 
 // In returns the location of another path or snapshot of the share.
 func (l location) In(file, at string) location {
@@ -62,7 +65,7 @@ func (l location) Parents() (parents []location) {
 }
 
 // snapshotSelector returns a selector for the parameter name. empty labels the choice of no snapshot.
-func (l locale) snapshotSelector(all []control.FileSnapshot, name, label, value, empty string) *field {
+func (l locale) snapshotSelector(all []fileapi.FileSnapshot, name, label, value, empty string) *field {
 	f := &field{Name: name, Label: label, Kind: selectField, Value: value}
 	if empty != "" {
 		f.Options = []option{{"", empty}}
@@ -82,7 +85,7 @@ type versionsPage struct {
 }
 
 type shownVersion struct {
-	control.FileVersion
+	fileapi.FileVersion
 	At       location
 	Restores restoreChoices
 }
@@ -94,11 +97,11 @@ func (s *Server) versions(r *http.Request) (any, error) {
 		return nil, err
 	}
 	file := location{Share: of.Address}.In(r.FormValue("path"), "")
-	versions, err := s.API.FileVersions(ctx, control.FileRequest{Path: file.address()})
+	versions, err := s.API.FileVersions(ctx, fileapi.FileRequest{Path: file.address()})
 	if err != nil {
 		return nil, err
 	}
-	list, err := s.API.ListFiles(ctx, control.ListFiles{Path: file.address(), Limit: 1})
+	list, err := s.API.ListFiles(ctx, fileapi.ListFiles{Path: file.address(), Limit: 1})
 	if err != nil {
 		return nil, err
 	}
@@ -129,11 +132,11 @@ func (s *Server) changes(r *http.Request) (any, error) {
 	from := cmp.Or(r.FormValue("from"), r.FormValue("at"), "latest")
 	files := fileBrowser{of: of, browseRequest: browseRequest{Path: cleanPath(r.FormValue("path")), At: from, Changed: true}}
 	address := files.Folder().address()
-	snapshots, err := s.API.FileSnapshots(r.Context(), control.FileRequest{Path: address})
+	snapshots, err := s.API.FileSnapshots(r.Context(), fileapi.FileRequest{Path: address})
 	if err != nil {
 		return nil, err
 	}
-	req := control.DiffSnapshots{Path: address, From: from, To: r.FormValue("to"), After: r.FormValue("after"), Limit: filesPerPage}
+	req := fileapi.DiffSnapshots{Path: address, From: from, To: r.FormValue("to"), After: r.FormValue("after"), Limit: filesPerPage}
 	diff, err := s.API.DiffSnapshots(r.Context(), req)
 	if err != nil {
 		return nil, err
@@ -162,13 +165,13 @@ type otherWay struct{ Label, URL string }
 func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	at := locationOf(r)
 	disableProxyBuffering(w)
-	req := control.DownloadFile{Path: at.address(), At: at.At, AllowMissing: r.FormValue("allow_missing") == "true"}
+	req := fileapi.DownloadFile{Path: at.address(), At: at.At, AllowMissing: r.FormValue("allow_missing") == "true"}
 	err := control.ServeDownload(r.Context(), w, req, s.API.DownloadFile)
 	if err == nil {
 		return
 	}
-	failure := page{Tab: r.URL.Path, Fault: control.AsError(err)}
-	if failure.Fault.Code == control.CodePartMissing && !req.AllowMissing {
+	failure := page{Tab: r.URL.Path, Fault: problem.AsError(err)}
+	if failure.Fault.Code == problem.CodePartMissing && !req.AllowMissing {
 		failure.OtherWay = &otherWay{Label: "Download the rest", URL: at.URL("/files/download") + "&allow_missing=true"}
 	}
 	s.write(w, r, "fault", failure.Fault.Status(), failure)

@@ -11,7 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -50,19 +53,19 @@ func browseRequestOf(r *http.Request) browseRequest {
 type fileBrowser struct {
 	browseRequest
 	of       subject
-	Snapshot *control.FileSnapshot // nil if all were searched
+	Snapshot *fileapi.FileSnapshot // nil if all were searched
 	Rows     []fileRow
 	Moved    int64  // the entries of this page that have only moved, whether or not they are among Rows
 	Next     string // URL of the following rows
-	Error    *control.Error
+	Error    *problem.Error
 }
 
 // fileRow is a path in the snapshot from which it can be restored.
 type fileRow struct {
 	location
 	Label     string
-	File      control.File
-	Since     control.FileChangeKind
+	File      fileapi.File
+	Since     fileapi.FileChangeKind
 	LastSeen  time.Time // zero unless all snapshots were searched
 	FolderURL string    // empty unless it is a folder
 	MovedTo   string    // relative to the share; empty unless it has only moved
@@ -82,7 +85,7 @@ func (r fileRow) Dir() string {
 
 // CanView reports whether the row is a file that its snapshot has.
 func (r fileRow) CanView() bool {
-	return r.File.Type == control.FileRegular && r.Since != control.FileAdded
+	return r.File.Type == fileapi.FileRegular && r.Since != fileapi.FileAdded
 }
 
 // elementKey returns a short form of text that is valid in the ID of an element.
@@ -99,7 +102,7 @@ func (s *Server) browse(ctx context.Context, of subject, req browseRequest) file
 	}
 	after, err := load(ctx, &b)
 	if err != nil {
-		b.Error = control.AsError(err)
+		b.Error = problem.AsError(err)
 	}
 	if after != "" {
 		b.Next = b.url("after", after)
@@ -108,12 +111,12 @@ func (s *Server) browse(ctx context.Context, of subject, req browseRequest) file
 }
 
 func (s *Server) listFiles(ctx context.Context, b *fileBrowser) (after string, err error) {
-	var list control.FileList
+	var list fileapi.FileList
 	address := b.Folder().address()
 	if b.Find != "" {
-		list, err = s.API.FindFiles(ctx, control.FindFiles{Path: address, Pattern: b.Find, Words: true, After: b.after, Limit: filesPerPage})
+		list, err = s.API.FindFiles(ctx, fileapi.FindFiles{Path: address, Pattern: b.Find, Words: true, After: b.after, Limit: filesPerPage})
 	} else {
-		list, err = s.API.ListFiles(ctx, control.ListFiles{Path: address, At: b.At, Compare: true, After: b.after, Limit: filesPerPage})
+		list, err = s.API.ListFiles(ctx, fileapi.ListFiles{Path: address, At: b.At, Compare: true, After: b.after, Limit: filesPerPage})
 	}
 	if err != nil {
 		return "", err
@@ -127,8 +130,8 @@ func (s *Server) listFiles(ctx context.Context, b *fileBrowser) (after string, e
 
 // listDeleted reads on while moved entries leave the page short, up to a limit.
 func (s *Server) listDeleted(ctx context.Context, b *fileBrowser) (after string, _ error) {
-	req := control.ListFiles{Path: b.Folder().address(), At: b.At, Deleted: true, Recursive: true, Moves: true, After: b.after}
-	for _, req.Limit = range []int{filesPerPage, control.DefaultFilePage, control.MaxFilePage} {
+	req := fileapi.ListFiles{Path: b.Folder().address(), At: b.At, Deleted: true, Recursive: true, Moves: true, After: b.after}
+	for _, req.Limit = range []int{filesPerPage, fileapi.DefaultFilePage, fileapi.MaxFilePage} {
 		list, err := s.API.ListFiles(ctx, req)
 		if err != nil {
 			return "", err
@@ -149,8 +152,8 @@ func (s *Server) listDeleted(ctx context.Context, b *fileBrowser) (after string,
 	return req.After, nil
 }
 
-func (b *fileBrowser) addDeleted(list control.FileList, entry control.FileEntry) {
-	entry.Since = control.FileDeleted
+func (b *fileBrowser) addDeleted(list fileapi.FileList, entry fileapi.FileEntry) {
+	entry.Since = fileapi.FileDeleted
 	if entry.MovedTo != "" {
 		b.Moved++
 	}
@@ -159,7 +162,7 @@ func (b *fileBrowser) addDeleted(list control.FileList, entry control.FileEntry)
 	}
 }
 
-func (b fileBrowser) entryRow(list control.FileList, entry control.FileEntry) fileRow {
+func (b fileBrowser) entryRow(list fileapi.FileList, entry fileapi.FileEntry) fileRow {
 	row := b.rowOf(list.Path, entry.File, entry.Snapshot, entry.Since)
 	if list.At == nil {
 		row.LastSeen = entry.TakenAt
@@ -173,7 +176,7 @@ func (b fileBrowser) entryRow(list control.FileList, entry control.FileEntry) fi
 }
 
 func (s *Server) listChanges(ctx context.Context, b *fileBrowser) (after string, err error) {
-	diff, err := s.API.DiffSnapshots(ctx, control.DiffSnapshots{
+	diff, err := s.API.DiffSnapshots(ctx, fileapi.DiffSnapshots{
 		Path: b.Folder().address(), From: cmp.Or(b.At, "latest"), After: b.after, Limit: filesPerPage,
 	})
 	if err != nil {
@@ -184,7 +187,7 @@ func (s *Server) listChanges(ctx context.Context, b *fileBrowser) (after string,
 	return diff.Next, nil
 }
 
-func (b fileBrowser) changeRows(diff control.SnapshotDiff) (rows []fileRow) {
+func (b fileBrowser) changeRows(diff fileapi.SnapshotDiff) (rows []fileRow) {
 	for _, change := range diff.Changes {
 		rows = append(rows, b.rowOf(diff.Path, change.File, diff.From.Snapshot, change.Change))
 	}
@@ -193,17 +196,17 @@ func (b fileBrowser) changeRows(diff control.SnapshotDiff) (rows []fileRow) {
 
 // rowOf describes a file of a listing. The API gives paths relative to the innermost subvolume, in which the
 // listed folder is dir.
-func (b fileBrowser) rowOf(dir string, file control.File, snapshot string, since control.FileChangeKind) fileRow {
+func (b fileBrowser) rowOf(dir string, file fileapi.File, snapshot string, since fileapi.FileChangeKind) fileRow {
 	row := fileRow{Label: strings.TrimPrefix(file.Path, dir+"/"), File: file, Since: since}
 	row.location = b.Folder().In(path.Join(b.Path, row.Label), snapshot)
 	if file.Path == dir {
 		row.Label = file.Name
 		row.Path = b.Path
 	}
-	if since == control.FileAdded {
+	if since == fileapi.FileAdded {
 		return row
 	}
-	isFolder := file.Type == control.FileDirectory
+	isFolder := file.Type == fileapi.FileDirectory
 	if isFolder {
 		row.FolderURL = b.of.URL("path", row.Path, "at", b.At)
 	}
@@ -211,11 +214,11 @@ func (b fileBrowser) rowOf(dir string, file control.File, snapshot string, since
 	if isFolder && b.Snapshot == nil {
 		query = query[:4] // each missing file then comes from the newest snapshot that has it
 	}
-	if b.IsLive() && since == control.FileModified && !isFolder {
+	if b.IsLive() && since == fileapi.FileModified && !isFolder {
 		query = append(query, "overwrite", "yes")
 	}
 	row.RestoreURL = b.url(query...)
-	row.IsDirect = b.IsLive() && since == control.FileDeleted
+	row.IsDirect = b.IsLive() && since == fileapi.FileDeleted
 	return row
 }
 
@@ -286,7 +289,7 @@ func (b fileBrowser) RollBackURL() string {
 	if b.Path == "" || b.Snapshot == nil || !b.IsLive() || !b.of.CanRollBack() {
 		return ""
 	}
-	folder := path.Join(b.of.Address, control.UnescapePath(b.Path))
+	folder := path.Join(b.of.Address, shell.UnescapePath(b.Path))
 	return b.url("do", "rollback", "shares", folder, "state", stateAtTime, "to", b.Snapshot.Snapshot)
 }
 

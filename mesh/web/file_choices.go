@@ -7,7 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/shell"
 )
 
 // maxNameBytes is the length of the longest file name.
@@ -15,30 +16,30 @@ const maxNameBytes = 255
 
 // liveFile is the original place of a file. The zero value stands for a folder, or a share that is not writable here.
 type liveFile struct {
-	path      string // absolute, in the form of control.EscapePath
+	path      string // absolute, in the form of shell.EscapePath
 	isDeleted bool
 }
 
 // liveFileAt looks for the file of a listing in the live share.
-func (s *Server) liveFileAt(ctx context.Context, file location, list control.FileList) (liveFile, error) {
+func (s *Server) liveFileAt(ctx context.Context, file location, list fileapi.FileList) (liveFile, error) {
 	if list.LiveDir == "" || listsFolder(list) {
 		return liveFile{}, nil
 	}
 	// Only the entries of a folder are compared, so list those from just before the file.
-	req := control.ListFiles{Path: file.In(path.Dir(file.Path), "").address(), At: list.At.Snapshot, Compare: true, Limit: filesPerPage}
-	if name := control.UnescapePath(list.Path); len(path.Base(name)) > 1 {
-		req.After = control.EscapePath(name[:len(name)-1])
+	req := fileapi.ListFiles{Path: file.In(path.Dir(file.Path), "").address(), At: list.At.Snapshot, Compare: true, Limit: filesPerPage}
+	if name := shell.UnescapePath(list.Path); len(path.Base(name)) > 1 {
+		req.After = shell.EscapePath(name[:len(name)-1])
 	}
 	folder, err := s.API.ListFiles(ctx, req)
 	if err != nil {
 		return liveFile{}, err
 	}
-	isDeletion := func(e control.FileEntry) bool { return e.Path == list.Path && e.Since == control.FileDeleted }
+	isDeletion := func(e fileapi.FileEntry) bool { return e.Path == list.Path && e.Since == fileapi.FileDeleted }
 	return liveFile{path: path.Join(list.LiveDir, list.Path), isDeleted: slices.ContainsFunc(folder.Entries, isDeletion)}, nil
 }
 
 // listsFolder reports whether a listing has the entries of a folder, rather than the requested file itself.
-func listsFolder(list control.FileList) bool {
+func listsFolder(list fileapi.FileList) bool {
 	return len(list.Entries) == 0 || list.Entries[0].Path != list.Path
 }
 
@@ -56,13 +57,13 @@ type restoreChoices struct {
 }
 
 // restoreChoices returns the choices on a page whose URL has the share and path of file.
-func (l locale) restoreChoices(page string, file control.File, snapshot control.FileSnapshot, live liveFile) restoreChoices {
+func (l locale) restoreChoices(page string, file fileapi.File, snapshot fileapi.FileSnapshot, live liveFile) restoreChoices {
 	action := func(query ...string) string {
 		return page + "&" + link("", append(query, "do", "restore-file", "snapshot", snapshot.Snapshot)...)[1:]
 	}
 	choices := restoreChoices{Name: file.Name}
 	switch {
-	case live.path == "" || file.Type == control.FileDirectory:
+	case live.path == "" || file.Type == fileapi.FileDirectory:
 		choices.Elsewhere = action()
 	case live.isDeleted:
 		choices.Restore = action()
@@ -76,7 +77,7 @@ func (l locale) restoreChoices(page string, file control.File, snapshot control.
 
 // labelledPath inserts label before the extension of an escaped path, and shortens a name that would be too long.
 func labelledPath(escaped, label string) string {
-	dir, name := path.Split(control.UnescapePath(escaped))
+	dir, name := path.Split(shell.UnescapePath(escaped))
 	extension := path.Ext(strings.TrimPrefix(name, "."))
 	if len(label)+len(extension) >= maxNameBytes {
 		extension = ""
@@ -86,5 +87,5 @@ func labelledPath(escaped, label string) string {
 		_, size := utf8.DecodeLastRuneInString(stem)
 		stem = stem[:len(stem)-size]
 	}
-	return control.EscapePath(dir + stem + label + extension)
+	return shell.EscapePath(dir + stem + label + extension)
 }

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/text/say"
 )
 
@@ -16,11 +17,11 @@ import (
 func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	page := locationOf(r)
 	at := page.In(cmp.Or(r.FormValue("file"), page.Path), cmp.Or(r.FormValue("snapshot"), page.At))
-	list, err := s.API.ListFiles(r.Context(), control.ListFiles{Path: at.address(), At: at.At, Limit: 1})
+	list, err := s.API.ListFiles(r.Context(), fileapi.ListFiles{Path: at.address(), At: at.At, Limit: 1})
 	if err != nil {
 		return nil, err
 	}
-	req := control.RestoreFile{Path: at.address(), Missing: true, Undoable: true}
+	req := fileapi.RestoreFile{Path: at.address(), Missing: true, Undoable: true}
 	name := cmp.Or(at.Path, list.Share)
 	intro := "This restores the newest version of " + name + "."
 	if at.At != "" {
@@ -47,11 +48,11 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	if isFolder && at.At == "" && list.LiveDir != "" {
 		fields = slices.Insert(fields, 0, sinceField(r.URL.Query().Get("since"), &req.Since))
 		// A usage error may now concern either field.
-		destination.codes = slices.DeleteFunc(destination.codes, func(code string) bool { return code == control.CodeUsage })
+		destination.codes = slices.DeleteFunc(destination.codes, func(code string) bool { return code == problem.CodeUsage })
 	}
 	restore := func(ctx context.Context, j *job) (result outcome, err error) {
 		defer s.searches.forget()
-		err = s.API.RestoreFile(ctx, req, func(progress control.FileRestore) error {
+		err = s.API.RestoreFile(ctx, req, func(progress fileapi.FileRestore) error {
 			j.bytes.Store(progress.DoneBytes)
 			result = s.locale().restoredFiles(progress)
 			return nil
@@ -64,7 +65,7 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 		submit: func(ctx context.Context) (outcome, error) {
 			req.SkipMoved = !withMoved && !req.Overwrite
 			check := req
-			check.Dry = dryRun // reports a bad destination in the form, however slow the copies are
+			check.DryRun = true // reports a bad destination in the form, however slow the copies are
 			if err := s.checkRestore(ctx, check); err != nil {
 				return outcome{}, err
 			}
@@ -76,7 +77,7 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 const undoOverwrite = "To undo this, open Versions and restore the version that was overwritten. It is kept for 7 days."
 
 // undoRefill says how to reverse a restore of missing files, if that is possible.
-func (l locale) undoRefill(r control.FileRestore) []string {
+func (l locale) undoRefill(r fileapi.FileRestore) []string {
 	if r.SavedShare == "" {
 		return nil
 	}
@@ -86,7 +87,7 @@ func (l locale) undoRefill(r control.FileRestore) []string {
 }
 
 // pathsLeft names the paths that an overwrite has kept, if there are any.
-func pathsLeft(r control.FileRestore) []string {
+func pathsLeft(r fileapi.FileRestore) []string {
 	if r.LeftPaths == 0 {
 		return nil
 	}
@@ -112,7 +113,7 @@ func movedField(to *bool) *field {
 }
 
 // pathsMoved says where the missing paths have gone that were only moved, if there are any.
-func pathsMoved(r control.FileRestore) []string {
+func pathsMoved(r fileapi.FileRestore) []string {
 	if r.MovedPaths == 0 {
 		return nil
 	}
@@ -133,20 +134,20 @@ func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 		files = append(files, locationOf(r).In(file, snapshot))
 	}
 	if len(files) == 0 {
-		return nil, control.Usage("no file is selected. Go back and tick the files to restore.")
+		return nil, problem.Usage("no file is selected. Go back and tick the files to restore.")
 	}
 	intro, err := s.describeSelection(r.Context(), files)
 	if err != nil {
 		return nil, err
 	}
 	var overwrite bool
-	var bandwidth control.Bandwidth
+	var bandwidth fileapi.Bandwidth
 	count := s.locale().Count(int64(len(files)), "item")
 	restore := func(ctx context.Context, j *job) (outcome, error) {
 		defer s.searches.forget()
-		var reqs []control.RestoreFile
+		var reqs []fileapi.RestoreFile
 		for _, file := range files {
-			reqs = append(reqs, control.RestoreFile{
+			reqs = append(reqs, fileapi.RestoreFile{
 				Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite, SkipMoved: !overwrite,
 				Bandwidth: bandwidth,
 			})
@@ -176,7 +177,7 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 		names[file.At] = append(names[file.At], file.Path)
 	}
 	for _, file := range firsts {
-		list, err := s.API.ListFiles(ctx, control.ListFiles{Path: file.address(), At: file.At, Limit: 1})
+		list, err := s.API.ListFiles(ctx, fileapi.ListFiles{Path: file.address(), At: file.At, Limit: 1})
 		if err != nil {
 			return nil, err
 		}
@@ -189,7 +190,7 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 	return sentences, nil
 }
 
-func (l locale) describeRestores(result control.FileRestores) (details []string) {
+func (l locale) describeRestores(result fileapi.FileRestores) (details []string) {
 	for _, r := range result.Restored {
 		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsMoved(r), pathsLeft(r), l.plainEach(r.Warnings), l.undoRefill(r))
 	}
@@ -206,11 +207,11 @@ func (l locale) describeRestores(result control.FileRestores) (details []string)
 }
 
 // checkRestore performs a dry run, but not the search for missing files, which may take long.
-func (s *Server) checkRestore(ctx context.Context, req control.RestoreFile) error {
+func (s *Server) checkRestore(ctx context.Context, req fileapi.RestoreFile) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	accepted := false
-	err := s.API.RestoreFile(ctx, req, func(plan control.FileRestore) error {
+	err := s.API.RestoreFile(ctx, req, func(plan fileapi.FileRestore) error {
 		if plan.MissingOnly {
 			accepted = true
 			cancel()
@@ -223,7 +224,7 @@ func (s *Server) checkRestore(ctx context.Context, req control.RestoreFile) erro
 	return err
 }
 
-func (l locale) restoredFiles(r control.FileRestore) outcome {
+func (l locale) restoredFiles(r fileapi.FileRestore) outcome {
 	result := outcome{Notice: say.FileRestored(r)}
 	if len(r.Deletions) == 0 {
 		result.Files = r.Missing
@@ -244,7 +245,7 @@ func (l locale) restoredFiles(r control.FileRestore) outcome {
 
 // destinationField proposes the original place of a file, if its share is live on this appliance, or else a
 // new name in a pool.
-func (s *Server) destinationField(ctx context.Context, list control.FileList, name string, to *string) (*field, error) {
+func (s *Server) destinationField(ctx context.Context, list fileapi.FileList, name string, to *string) (*field, error) {
 	pools, err := withoutVaults(s.API.LocalPools(ctx))
 	var dirs []string
 	for _, p := range pools {
@@ -252,7 +253,7 @@ func (s *Server) destinationField(ctx context.Context, list control.FileList, na
 	}
 	f := &field{
 		Name: "destination", Label: "Restore to", Help: "A path below " + strings.Join(dirs, " or ") + ".",
-		codes: []string{control.CodeFileExists, control.CodeBadDestination, control.CodeNeedsRoot, control.CodeUsage},
+		codes: []string{problem.CodeFileExists, problem.CodeBadDestination, problem.CodeNeedsRoot, problem.CodeUsage},
 	}
 	if list.LiveDir != "" {
 		f.Value = path.Join(list.LiveDir, list.Path)

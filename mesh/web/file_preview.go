@@ -5,8 +5,8 @@ import (
 	"io"
 	"net/http"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/files/preview"
-	"btrmesh/mesh/core/control"
 )
 
 // The routes of previews, and the picture that stands in for a missing one.
@@ -32,8 +32,8 @@ func (l location) ViewURL() string { return l.URL(viewPath) }
 // content reads the file at l as a download does, and so with the same rights.
 func (s *Server) content(l location) preview.Source {
 	return func(ctx context.Context, start func(preview.Info) io.Writer) error {
-		req := control.DownloadFile{Path: l.address(), At: l.At}
-		return s.API.DownloadFile(ctx, req, func(a control.Attachment) io.Writer {
+		req := fileapi.DownloadFile{Path: l.address(), At: l.At}
+		return s.API.DownloadFile(ctx, req, func(a fileapi.Attachment) io.Writer {
 			return start(preview.Info{SizeBytes: a.SizeBytes, Version: a.Snapshot + "/" + req.Path})
 		})
 	}

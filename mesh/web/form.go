@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -88,11 +89,11 @@ type formState struct {
 	*form
 	Action   string // URL to post to
 	Back     string
-	Error    *control.Error // belongs to no field
+	Error    *problem.Error // belongs to no field
 	Warnings []string       // await confirmation
 	Preview  []control.Fact
 	Restore  *restorePreview
-	Refusal  *control.Error // why there is no preview, or why the action would fail
+	Refusal  *problem.Error // why there is no preview, or why the action would fail
 
 	Question  *question // takes the place of an error
 	WholeForm string    // URL of the form with all its fields, if it shows only some
@@ -109,10 +110,10 @@ func (f *formState) parse(values url.Values, posted bool) (first error) {
 	for _, one := range f.Fields {
 		err := one.read("the value", one.text())
 		if err != nil && posted {
-			one.Error = control.AsError(err)
+			one.Error = problem.AsError(err)
 		}
 		if err != nil && first == nil {
-			first = control.Usage("%s: %v", one.Label, err)
+			first = problem.Usage("%s: %v", one.Label, err)
 		}
 	}
 	return first
@@ -130,7 +131,7 @@ func (f *formState) loadPreview(ctx context.Context, err error) {
 		f.Consequences, err = f.explain(ctx)
 	}
 	if err != nil {
-		f.Refusal = control.AsError(err)
+		f.Refusal = problem.AsError(err)
 	}
 }
 
@@ -153,7 +154,7 @@ func (f *formState) run(ctx context.Context, confirmed string) (outcome, error) 
 	result, err := f.submit(ctx)
 	if err != nil {
 		f.Consequences = nil // a part may have been done
-		failure := *control.AsError(err)
+		failure := *problem.AsError(err)
 		failure.Facts = slices.Concat(failure.Facts, result.Files, result.Details)
 		return outcome{}, f.record(&failure)
 	}
@@ -166,7 +167,7 @@ func (f *formState) checkConsequences(ctx context.Context, confirmed string) (er
 		return nil
 	}
 	if f.Consequences, err = f.explain(ctx); err != nil {
-		f.Refusal = control.AsError(err)
+		f.Refusal = problem.AsError(err)
 		return err
 	}
 	if f.IsStale = confirmed != f.Token(); f.IsStale {
@@ -189,7 +190,7 @@ func (f *formState) warnings(ctx context.Context) (list []string, err error) {
 
 // record attaches an API error to its field, or else to the form, and returns it.
 func (f *formState) record(err error) error {
-	e := control.AsError(err)
+	e := problem.AsError(err)
 	i := slices.IndexFunc(f.Fields, func(one *field) bool { return slices.Contains(one.codes, e.Code) })
 	if i < 0 {
 		f.Error = e

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 )
 
 const (
@@ -41,7 +42,7 @@ type foundFolder struct {
 // foundFile is a path in the newest restore point that has it.
 type foundFile struct {
 	location
-	Entry  control.FileEntry
+	Entry  fileapi.FileEntry
 	isLive bool // its share is writable here
 }
 
@@ -60,7 +61,7 @@ func (s *Server) found(r *http.Request) (any, error) {
 			p.Problems = append(p.Problems, answer.Share+" was not fully searched: "+answer.Problem)
 		}
 		if p.Words == "" { // a search says where each match is now
-			stayed := seq.Filter(answer.Entries, func(e control.FileEntry) bool { return e.MovedTo == "" })
+			stayed := seq.Filter(answer.Entries, func(e fileapi.FileEntry) bool { return e.MovedTo == "" })
 			p.Moved += int64(len(answer.Entries) - len(stayed))
 			if !p.ShowsMoved {
 				answer.Entries = stayed
@@ -79,10 +80,10 @@ func (s *Server) found(r *http.Request) (any, error) {
 }
 
 // foldersOf groups the entries of an answer, and puts the last deleted first.
-func foldersOf(answer control.FoundFiles) (folders []foundFolder) {
-	share := location{Share: control.UnescapePath(answer.Address)}
+func foldersOf(answer fileapi.FoundFiles) (folders []foundFolder) {
+	share := location{Share: shell.UnescapePath(answer.Address)}
 	index := map[string]int{}
-	lastGoneFirst := func(a, b control.FileEntry) int { return b.GoneAt.Compare(a.GoneAt) }
+	lastGoneFirst := func(a, b fileapi.FileEntry) int { return b.GoneAt.Compare(a.GoneAt) }
 	for _, e := range slices.SortedStableFunc(slices.Values(answer.Entries), lastGoneFirst) {
 		dir := path.Dir(e.Path)
 		if _, isKnown := index[dir]; !isKnown {
@@ -96,7 +97,7 @@ func foldersOf(answer control.FoundFiles) (folders []foundFolder) {
 }
 
 // Days is the period of the recent deletions.
-func (foundPage) Days() int { return control.RecentDays }
+func (foundPage) Days() int { return fileapi.RecentDays }
 
 // URL returns the address of the same result with further parameters.
 func (p foundPage) URL(query ...string) string {
@@ -137,14 +138,14 @@ func (f foundFolder) Restorable() []foundFile { return seq.Filter(f.Files, found
 // Key is like that of a folder.
 func (f foundFile) Key() string { return elementKey(f.At + "/" + f.address()) }
 
-func (f foundFile) hasThumbnail() bool { return f.Entry.Type == control.FileRegular && f.IsPicture() }
+func (f foundFile) hasThumbnail() bool { return f.Entry.Type == fileapi.FileRegular && f.IsPicture() }
 
 // IsFolder reports whether the entry is a directory.
-func (f foundFile) IsFolder() bool { return f.Entry.Type == control.FileDirectory }
+func (f foundFile) IsFolder() bool { return f.Entry.Type == fileapi.FileDirectory }
 
 // IsDeleted reports whether the entry is missing, and has not moved.
 func (f foundFile) IsDeleted() bool {
-	return f.Entry.Since == control.FileDeleted && f.Entry.MovedTo == ""
+	return f.Entry.Since == fileapi.FileDeleted && f.Entry.MovedTo == ""
 }
 
 // CanRestore reports whether the entry can return to its place without a form.

@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 const (
@@ -20,9 +21,9 @@ const (
 
 // searchState is the progress of a question to all shares.
 type searchState struct {
-	answers []control.FoundFiles // the latest of each share
-	Silent  []control.Silence
-	Error   *control.Error
+	answers []fileapi.FoundFiles // the latest of each share
+	Silent  []problem.Silence
+	Error   *problem.Error
 	IsDone  bool
 }
 
@@ -35,7 +36,7 @@ type fileSearch struct {
 	ready   chan struct{} // closed once every share has answered in part, if something was found by then
 
 	mu      sync.Mutex
-	byShare map[string]control.FoundFiles
+	byShare map[string]fileapi.FoundFiles
 	state   searchState // without answers
 }
 
@@ -53,11 +54,11 @@ func (s *Server) searchFiles(r *http.Request, words string) (searchState, error)
 	continues := func(last *fileSearch) bool {
 		return isLiveUpdate(r) || (r.Form.Has("page") && time.Since(last.started) < maxSearchAge)
 	}
-	ask := func(ctx context.Context, send func(control.FoundFiles) error) error {
+	ask := func(ctx context.Context, send func(fileapi.FoundFiles) error) error {
 		if words == "" {
-			return s.API.RecentDeletions(ctx, control.ListDeletions{Limit: foundPerShare}, send)
+			return s.API.RecentDeletions(ctx, fileapi.ListDeletions{Limit: foundPerShare}, send)
 		}
-		return s.API.SearchFiles(ctx, control.SearchFiles{Words: words, Limit: foundPerShare}, send)
+		return s.API.SearchFiles(ctx, fileapi.SearchFiles{Words: words, Limit: foundPerShare}, send)
 	}
 	search, err := s.searches.open(r.Context(), words, continues, ask)
 	if err != nil {
@@ -75,7 +76,7 @@ func (s *Server) searchFiles(r *http.Request, words string) (searchState, error)
 	return search.current(), nil
 }
 
-type searchFunc func(context.Context, func(control.FoundFiles) error) error
+type searchFunc func(context.Context, func(fileapi.FoundFiles) error) error
 
 // open returns the last search for some words if continues accepts it, and otherwise replaces it.
 func (fs *fileSearches) open(ctx context.Context, words string, continues func(*fileSearch) bool, ask searchFunc) (*fileSearch, error) {
@@ -97,7 +98,7 @@ func (fs *fileSearches) open(ctx context.Context, words string, continues func(*
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	search := &fileSearch{
 		words: words, started: time.Now(), cancel: cancel, done: make(chan struct{}), ready: make(chan struct{}),
-		byShare: map[string]control.FoundFiles{},
+		byShare: map[string]fileapi.FoundFiles{},
 	}
 	fs.all = append(fs.all, search)
 	fs.running.Go(func() { search.run(ctx, ask) })
@@ -126,9 +127,9 @@ func (fs *fileSearches) stop() {
 func (f *fileSearch) run(ctx context.Context, ask searchFunc) {
 	defer close(f.done)
 	defer f.cancel()
-	ctx, silences := control.WithSilences(ctx)
+	ctx, silences := problem.WithSilences(ctx)
 	markReady := sync.OnceFunc(func() { close(f.ready) })
-	err := ask(ctx, func(found control.FoundFiles) error {
+	err := ask(ctx, func(found fileapi.FoundFiles) error {
 		if f.add(found) {
 			markReady()
 		}
@@ -141,12 +142,12 @@ func (f *fileSearch) run(ctx context.Context, ask searchFunc) {
 	defer f.mu.Unlock()
 	f.state = searchState{Silent: silences(), IsDone: true}
 	if err != nil {
-		f.state.Error = control.AsError(err)
+		f.state.Error = problem.AsError(err)
 	}
 }
 
 // add records an answer. It reports whether there is something to show while every remaining share has answered in part.
-func (f *fileSearch) add(found control.FoundFiles) bool {
+func (f *fileSearch) add(found fileapi.FoundFiles) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.byShare[found.Address] = found

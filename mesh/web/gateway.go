@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 )
@@ -78,7 +79,7 @@ func (s *Server) inviteToGateway(*http.Request) (*form, error) {
 		Intro: []string{"The appliance does not become a member, and this one learns nothing about its shares."},
 		Fields: []*field{{
 			Name: "name", Label: "Name", Help: "Only a label for the list here.", read: into(&req.Name, trimmed),
-			codes: []string{control.CodeBadName, control.CodeNameTaken},
+			codes: []string{problem.CodeBadName, problem.CodeNameTaken},
 		}},
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.InviteToGateway(ctx, req)

@@ -7,8 +7,9 @@ import (
 	"strings"
 
 	"btrmesh/files/preview"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // ServeHTTP implements http.Handler. It sets the security headers, checks the host name and limits
@@ -48,7 +49,7 @@ func (s *Server) routes() http.Handler {
 	closed.HandleFunc("GET /events", s.events)
 	closed.HandleFunc("POST /logout", s.logout)
 	closed.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, fail.NoSuchRequest(r.Method+" "+control.Plain(r.URL.Path)))
+		s.fail(w, r, fail.NoSuchRequest(r.Method+" "+shell.Plain(r.URL.Path)))
 	})
 	return s.sameOrigin(open)
 }

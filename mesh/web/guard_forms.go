@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
@@ -66,7 +67,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 func (s *Server) acknowledgementPlan(would control.Acknowledged, named []string) (*consequences, error) {
 	shares := would.Shares
 	if len(shares) == 0 {
-		refusal := control.Usage("there is no such warning that %s can end.", s.API.Name())
+		refusal := problem.Usage("there is no such warning that %s can end.", s.API.Name())
 		for _, holder := range would.Elsewhere {
 			refusal = refusal.Hint(s.acknowledgeOn(holder, named))
 		}

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 )
@@ -28,7 +30,7 @@ func (s *Server) guests(r *http.Request) (any, error) {
 	all, err := s.API.Guests(r.Context(), control.None{})
 	var rows []guestRow
 	for _, g := range all {
-		rows = append(rows, guestRow{g, guestStandings[g.State], s.locale().Span(control.Seconds(float64(g.MinKeepSeconds)))})
+		rows = append(rows, guestRow{g, guestStandings[g.State], s.locale().Span(quantity.Seconds(float64(g.MinKeepSeconds)))})
 	}
 	return rows, err
 }
@@ -59,11 +61,11 @@ func (s *Server) hostVault(*http.Request) (*form, error) {
 	req := control.HostVault{QuotaBytes: new(int64), MinKeepSeconds: new(int64)}
 	directory := &field{
 		Name: "directory", Label: "Directory", Help: "A new or empty one in a pool, such as /tank/guests/nas-a.", read: into(&req.Directory, required),
-		codes: []string{control.CodeBadDestination, control.CodePoolAbsent, control.CodeVaultExists, control.CodeNeedsRoot},
+		codes: []string{problem.CodeBadDestination, problem.CodePoolAbsent, problem.CodeVaultExists, problem.CodeNeedsRoot},
 	}
 	name := &field{
 		Name: "name", Label: "Name", Advanced: true, Help: "By default, the last part of the directory.", read: into(&req.Name, trimmed),
-		codes: []string{control.CodeBadName, control.CodeNameTaken},
+		codes: []string{problem.CodeBadName, problem.CodeNameTaken},
 	}
 	terms := termsFields(control.Guest{MinKeepSeconds: usualMinKeep}, req.QuotaBytes, req.MinKeepSeconds)
 	return &form{

@@ -30,7 +30,11 @@ func hintsInSource(t *testing.T) (hints []string) {
 	command := regexp.MustCompile(`sudo btrmesh [a-z][^"\\]*`)
 	variable := regexp.MustCompile(`%(\[\d\])?s|\{[^}]*\}`)
 	root := os.DirFS("../..")
-	for _, dir := range []string{"mesh/core", "mesh/cluster/contact", "mesh/facts", "mesh/replication", "mesh/commands", "mesh/text/apiview", "mesh/text/doctor", "mesh/text/samba", "mesh/text/warning", "mesh/api"} {
+	dirs := []string{
+		"internal/fail", "internal/problem", "mesh/core", "mesh/cluster/contact", "mesh/facts", "mesh/replication", "mesh/commands",
+		"mesh/text/apiview", "mesh/text/doctor", "mesh/text/samba", "mesh/text/warning", "mesh/api",
+	}
+	for _, dir := range dirs {
 		err := fs.WalkDir(root, dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/state"
 )
 
@@ -105,16 +105,16 @@ var hostPattern = regexp.MustCompile(`^(?:https?://)?([a-z0-9_-]+(?:\.[a-z0-9_-]
 func parseHosts(_, text string) ([]string, error) {
 	words := splitWords(strings.ToLower(text))
 	if len(words) > maxHosts {
-		return nil, control.Usage("give at most %d names.", maxHosts)
+		return nil, problem.Usage("give at most %d names.", maxHosts)
 	}
 	var hosts []string
 	for _, word := range words {
 		if len(word) > maxHostLength {
-			return nil, control.Usage("a name can have at most %d characters.", maxHostLength)
+			return nil, problem.Usage("a name can have at most %d characters.", maxHostLength)
 		}
 		match := hostPattern.FindStringSubmatch(word)
 		if match == nil {
-			return nil, control.Usage("%q is not a host name such as nas.example.org.", word)
+			return nil, problem.Usage("%q is not a host name such as nas.example.org.", word)
 		}
 		if !slices.Contains(hosts, match[1]) {
 			hosts = append(hosts, match[1])

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/say"
@@ -24,7 +25,7 @@ type locale struct {
 }
 
 func (s *Server) style() say.Style {
-	return say.Style{Zone: s.Zone(), Units: control.SI, Owner: s.API.Name()}
+	return say.Style{Zone: s.Zone(), Units: quantity.SI, Owner: s.API.Name()}
 }
 
 func (s *Server) locale() locale {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"btrmesh/internal/parse"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -57,7 +58,7 @@ func TestLocale_TimesAreAcceptedAsInput(t *testing.T) {
 				t.Errorf("%q is %v to %v, which lacks %v: %v", text, first, last, at, err)
 			}
 		}
-		for _, text := range []string{l.Ago(at), control.Ago(age)} {
+		for _, text := range []string{l.Ago(at), quantity.Ago(age)} {
 			if last, err := parse.Moment(text, l.Now); err != nil || at.After(last) {
 				t.Errorf("%q is %v, which precedes %v: %v", text, last, at, err)
 			}

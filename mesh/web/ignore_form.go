@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
@@ -99,7 +100,7 @@ func (s *Server) ignoreFiles(r *http.Request) (*form, error) {
 }
 
 func withFolderIgnored(settings task.Settings, folder string) task.Settings {
-	pattern := ignore.Line(ignore.Literal(control.UnescapePath(folder)))
+	pattern := ignore.Line(ignore.Literal(shell.UnescapePath(folder)))
 	if folder != "" && !slices.Contains(settings.Filter().Patterns.List(), pattern) {
 		settings.Ignore += "\n" + pattern
 	}

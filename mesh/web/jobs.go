@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
@@ -38,7 +39,7 @@ type job struct {
 
 type jobResult struct {
 	outcome
-	Error       *control.Error
+	Error       *problem.Error
 	Interrupted bool // by a restart
 }
 
@@ -136,7 +137,7 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error
 		out.Hints = append(out.Hints, j.Operation().Next.Commands()...)
 		result := &jobResult{outcome: out}
 		if err != nil {
-			result.Error = control.AsError(cmp.Or(context.Cause(own), err))
+			result.Error = problem.AsError(cmp.Or(context.Cause(own), err))
 		}
 		j.result.Store(result)
 		ended <- err

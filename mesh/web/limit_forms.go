@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 )
@@ -34,7 +35,7 @@ func limitForm(place string, current *int64, save func(ctx context.Context, byte
 		Intro: []string{"All shares together stay within this limit. It also applies to the copies that are running."},
 		Fields: []*field{{
 			Name: "bwlimit", Label: "Bandwidth limit", Value: input.SizeText(orZero(current)), Default: "off",
-			Help: "For example 500K, 10 MB/s or 100 Mbit/s.", read: into(&limit, input.Rate), codes: []string{control.CodeBadRate},
+			Help: "For example 500K, 10 MB/s or 100 Mbit/s.", read: into(&limit, input.Rate), codes: []string{problem.CodeBadRate},
 		}},
 		submit: func(ctx context.Context) (outcome, error) {
 			return done("Saved the limit for %s.", place), save(ctx, limit)

@@ -10,8 +10,10 @@ import (
 
 	"golang.org/x/crypto/argon2"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 )
 
@@ -54,11 +56,11 @@ func (s *Server) SetPassword(ctx context.Context, req control.SetWebPassword) (c
 func checkNewPassword(password string) error {
 	switch {
 	case len(password) < minPasswordLength:
-		return control.Usage("the password must be at least %d characters.", minPasswordLength)
+		return problem.Usage("the password must be at least %d characters.", minPasswordLength)
 	case len(password) > maxPasswordLength:
-		return control.Usage("the password must be at most %d bytes.", maxPasswordLength)
+		return problem.Usage("the password must be at most %d bytes.", maxPasswordLength)
 	case strings.ContainsRune(password, 0):
-		return control.Usage("the password has a NUL byte, which no browser can enter.")
+		return problem.Usage("the password has a NUL byte, which no browser can enter.")
 	}
 	return nil
 }
@@ -73,8 +75,8 @@ func (s *sessions) checkPassword(password string, set state.Password) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if wait := time.Until(s.next); wait > 0 {
-		return control.Usage("too many wrong passwords. Try again in %s.",
-			control.Duration(wait.Truncate(time.Second)+time.Second))
+		return problem.Usage("too many wrong passwords. Try again in %s.",
+			quantity.Duration(wait.Truncate(time.Second)+time.Second))
 	}
 	if set.Hash != nil && subtle.ConstantTimeCompare(digest(password, set.Salt), set.Hash) == 1 {
 		s.wrong = 0
@@ -82,5 +84,5 @@ func (s *sessions) checkPassword(password string, set state.Password) error {
 	}
 	pause := min(minLoginDelay<<min(s.wrong, 10), maxLoginDelay)
 	s.wrong, s.next = s.wrong+1, time.Now().Add(pause)
-	return control.Usage("wrong password. Try again in %s.", control.Duration(pause))
+	return problem.Usage("wrong password. Try again in %s.", quantity.Duration(pause))
 }

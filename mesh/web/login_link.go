@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // linkKind says what a one-time link does.

@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 )
@@ -86,7 +87,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		}
 		p := page{Data: shown}
 		if err != nil {
-			p.Fault = control.AsError(err)
+			p.Fault = problem.AsError(err)
 		}
 		s.write(w, r, "login", http.StatusOK, p)
 		return
@@ -126,7 +127,7 @@ func (s *Server) authenticate(r *http.Request, link string) (how string, err err
 	return "", linkExpired()
 }
 
-func linkExpired() error { return control.Usage("this link has expired or was already used.") }
+func linkExpired() error { return problem.Usage("this link has expired or was already used.") }
 
 func (s *Server) checkLogin(password string) error {
 	stored, err := s.stored()
@@ -151,7 +152,7 @@ func (s *Server) setPasswordByLink(ctx context.Context, link, password string) e
 func (s *Server) logout(w http.ResponseWriter, r *http.Request) {
 	own := sessionOf(r.Context())
 	if err := s.sessions.end(func(one *session) bool { return one == own }); err != nil {
-		s.fail(w, r, control.AsError(err))
+		s.fail(w, r, problem.AsError(err))
 		return
 	}
 	s.redirect(w, r, "/login")

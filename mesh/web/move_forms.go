@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
 )
@@ -38,7 +40,7 @@ func (s *Server) shareForm(f *form, m move, selection shareSelection, work share
 	describe := func(o control.ShareOperation) movePlan { return movePlan{s.locale(), o, s.API.Name(), m.isUndo} }
 	f.explain = func(ctx context.Context) (*consequences, error) {
 		if selection.isEmpty() {
-			return &consequences{Shares: selection.choices(nil)}, control.Usage("choose at least one share.")
+			return &consequences{Shares: selection.choices(nil)}, problem.Usage("choose at least one share.")
 		}
 		plan, err := work.result(api.WithQuickPreview(ctx), selection.chosen, dryRun, func(control.Operation) error { return nil })
 		if err == nil && plan.Error != nil && len(plan.Shares) <= 1 {
@@ -50,7 +52,7 @@ func (s *Server) shareForm(f *form, m move, selection shareSelection, work share
 		return s.jobs.runAs(ctx, &job{Title: m.title, Resumes: m.isRollback}, func(ctx context.Context, j *job) (outcome, error) {
 			last, err := work.result(ctx, selection.chosen, control.Dry{}, j.follow)
 			if err != nil && len(last.Shares) > 1 { // the others may have succeeded
-				failure := control.AsError(err)
+				failure := problem.AsError(err)
 				for _, line := range describe(last).outcome().Details {
 					failure = failure.Fact("%s", line)
 				}
@@ -100,7 +102,7 @@ func (s *Server) rollBack(r *http.Request) (*form, error) {
 	state := cmp.Or(r.FormValue("state"), stateAtTime)
 	texts, isKnown := rollbackTexts[state]
 	if !isKnown {
-		return nil, control.Usage("unknown state %q.", control.Plain(state))
+		return nil, problem.Usage("unknown state %q.", shell.Plain(state))
 	}
 	req := control.Rollback{BeforeAlarm: state == stateBeforeAlarm, Undo: state == stateUndo, Resume: state == stateResume}
 	f := &form{Title: texts.title, Intro: []string{texts.intro}, Button: texts.button}

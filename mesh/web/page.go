@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -51,10 +52,10 @@ type page struct {
 	Tab     string         // path of the active navigation tab
 	Data    any            // result of view.data
 	Live    string         // URL from which to update the page; empty if only its jobs are updated
-	Fault   *control.Error // error of the request, if any
+	Fault   *problem.Error // error of the request, if any
 	Outcome *outcome       // of the last action
 	Jobs    []*job
-	Silent  []control.Silence // copies that could not be searched
+	Silent  []problem.Silence // copies that could not be searched
 
 	Operations []control.Operation // running, and not among Jobs
 
@@ -103,7 +104,7 @@ func (page) Progress(r *control.Run) *runProgress {
 // Offset formats how far a peer's clock is ahead of the local one.
 func (page) Offset(seconds float64) string { return say.Offset(seconds) }
 
-func (s *Server) fail(w http.ResponseWriter, r *http.Request, fault *control.Error) {
+func (s *Server) fail(w http.ResponseWriter, r *http.Request, fault *problem.Error) {
 	s.write(w, r, "fault", fault.Status(), page{Tab: r.URL.Path, Fault: fault})
 }
 

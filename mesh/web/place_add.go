@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
@@ -30,7 +31,7 @@ func (*Server) addPlace(r *http.Request) (*form, error) {
 			{"folder", "Folder", "On a disk or a network share that is mounted here.", here("add-folder")},
 			{"swap", "REST server", "A server for restic's REST protocol.", here("add-rest")},
 		},
-		submit: func(context.Context) (outcome, error) { return outcome{}, control.Usage("choose the kind of place.") },
+		submit: func(context.Context) (outcome, error) { return outcome{}, problem.Usage("choose the kind of place.") },
 	}, nil
 }
 
@@ -59,7 +60,7 @@ func (s *Server) addBucket(r *http.Request) (*form, error) {
 	fields := fieldsFor(inBucket, slices.Concat(a.locationFields(), a.credentialFields()))
 	endpoint := fieldNamed(fields, "endpoint")
 	endpoint.Help = "The provider's server, such as s3.example.org."
-	endpoint.codes = []string{control.CodeVaultNotFound, control.CodePoolAbsent}
+	endpoint.codes = []string{problem.CodeVaultNotFound, problem.CodePoolAbsent}
 	requireInput(endpoint, fieldNamed(fields, "bucket"))
 	fieldNamed(fields, "access-key").Help = ""
 	return s.newVaultForm(r, vaultKindForm{
@@ -117,7 +118,7 @@ func (s *Server) newVaultForm(r *http.Request, kind vaultKindForm) (*form, error
 	}
 	a := kind.access
 	name := &field{
-		Name: "name", Label: "Name of the place", Default: kind.name, read: into(&a.Name, required), codes: []string{control.CodeBadName},
+		Name: "name", Label: "Name of the place", Default: kind.name, read: into(&a.Name, required), codes: []string{problem.CodeBadName},
 	}
 	var copiesAll bool
 	copyAll := checkbox("copy-all", "Copy all shares there, every hour", &copiesAll)
@@ -148,7 +149,7 @@ func (s *Server) copyAllTo(ctx context.Context, added control.VaultChange, set t
 	protected, err := s.API.Protect(ctx, control.Protect{SetPolicy: control.SetPolicy{To: to, Set: set}})
 	if err != nil {
 		result.IsWarning = true
-		result.Details = append(result.Details, "No share is copied there yet: "+control.AsError(err).Msg)
+		result.Details = append(result.Details, "No share is copied there yet: "+problem.AsError(err).Msg)
 		return result
 	}
 	l := s.locale()

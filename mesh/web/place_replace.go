@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
@@ -81,7 +82,7 @@ func (s *Server) replacementCandidates(r *http.Request) (old control.Appliance, 
 	if err != nil {
 		return old, nil, err
 	}
-	old, err = control.Find("appliance", param(r, "appliance"), others, func(a control.Appliance) string { return a.Name })
+	old, err = problem.Find("appliance", param(r, "appliance"), others, func(a control.Appliance) string { return a.Name })
 	if err != nil {
 		return old, nil, err
 	}
@@ -131,7 +132,7 @@ func (s *Server) replaceTarget(r *http.Request) (*form, error) {
 	req := control.DrainAppliance{Appliance: old.ID}
 	to := &field{
 		Name: "successor", Label: "New place", Kind: selectField, read: into(&req.To, required),
-		Help: "Its administrator can read the copies.", codes: []string{control.CodeUsage},
+		Help: "Its administrator can read the copies.", codes: []string{problem.CodeUsage},
 	}
 	for _, a := range candidates {
 		to.Options = append(to.Options, option{a.Name, a.Name})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -172,7 +173,7 @@ func (s *Server) policy(r *http.Request) (any, error) {
 func (s *Server) export(w http.ResponseWriter, r *http.Request) {
 	text, err := s.API.Export(r.Context(), control.None{})
 	if err != nil {
-		s.fail(w, r, control.AsError(err))
+		s.fail(w, r, problem.AsError(err))
 		return
 	}
 	name := "btrmesh-" + s.API.Name() + ".toml"

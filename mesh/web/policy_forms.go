@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
@@ -46,7 +47,7 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 		Any: "Let btrmesh choose the appliances", Some: "Only some places", Other: "Other places, such as nas-c:usb",
 		options: placeOptions, current: p.To, parseNames: placeNames(placeOptions, p.To),
 	}, &e.req.To)
-	places.codes = []string{control.CodeApplianceNotFound, control.CodeSelfTarget}
+	places.codes = []string{problem.CodeApplianceNotFound, problem.CodeSelfTarget}
 	places.Advanced = p.Name != "" // a new policy has to say where
 	copies := &field{
 		Name: "copies", Label: "Copies", Advanced: true, Value: strconv.FormatInt(p.Copies, 10), Default: strconv.FormatInt(p.Copies, 10),
@@ -121,7 +122,7 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 	}, choices)
 	name := &field{
 		Name: "name", Label: "Policy name", Value: proposedPolicyName(existing), Advanced: len(existing) == 0, read: into(&e.req.Name, required),
-		codes: []string{control.CodeBadName, control.CodePolicyExists},
+		codes: []string{problem.CodeBadName, problem.CodePolicyExists},
 	}
 	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
 		req := e.request(dry)
@@ -248,7 +249,7 @@ func (s *Server) apply(*http.Request) (*form, error) {
 		Intro: []string{"Paste the content of an exported file. You see the changes before they apply. Whatever the file omits stays as it is."},
 		Fields: []*field{{
 			Name: "toml", Label: "Configuration", Kind: linesField, read: into(&document, verbatim),
-			codes: []string{control.CodeUsage},
+			codes: []string{problem.CodeUsage},
 		}},
 		warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.Apply(ctx, control.Apply{TOML: document, Dry: dryRun})

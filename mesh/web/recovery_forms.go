@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -24,7 +25,7 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 		Intro: []string{"Do this on each appliance that exchanged copies with it. You will be asked to confirm."},
 		Fields: []*field{{
 			Name: "lost", Label: "Lost appliance", Kind: selectField, Options: sources, read: into(&req.Appliance, required),
-			Help: "Appliances that have copies here, or receive copies from here.", codes: []string{control.CodeReplicaNotFound},
+			Help: "Appliances that have copies here, or receive copies from here.", codes: []string{problem.CodeReplicaNotFound},
 		}, {
 			Name: "successor", Label: "Successor", Kind: selectField, Options: successors, read: into(&req.Successor, verbatim),
 			Help: "If it is not paired yet, you get an invitation for it. It may have the old name.",
@@ -219,7 +220,7 @@ func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*f
 		Help: "Used if no pool here has the name of a share's old pool.", read: into(&req.Pool, verbatim),
 	}, &field{
 		Name: sharesParam, Label: "Only these shares", Kind: linesField, Advanced: true, read: into(&req.Scope.Shares, lines),
-		Help: "One on each line, the most urgent first.", codes: []string{control.CodeShareNotFound},
+		Help: "One on each line, the most urgent first.", codes: []string{problem.CodeShareNotFound},
 	}), err
 }
 
@@ -230,7 +231,7 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || len(p.Grants) > 0 || req.Scope.Disk != "":
 		return p, err
 	case len(p.Gaps) > 0:
-		e := control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
+		e := problem.Errorf(problem.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
 		for _, gap := range p.Gaps {
 			if gap.Hint != "" {
 				e = e.Hint(gap.Hint)
@@ -238,7 +239,7 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 		}
 		return p, e
 	}
-	return p, control.Usage("there is nothing to recover. First choose “It is lost” on each appliance that holds the copies, " +
+	return p, problem.Usage("there is nothing to recover. First choose “It is lost” on each appliance that holds the copies, " +
 		"or choose Recover from a vault.")
 }
 

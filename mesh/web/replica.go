@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 type shownReplicas struct {

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
@@ -19,7 +21,7 @@ func rescueName(share string) string { return path.Base(share) + "-rescue" }
 func newShareField(proposal string, to *string) *field {
 	return &field{
 		Name: "as", Label: "Name of the new share", Value: proposal, read: into(to, required),
-		codes: []string{control.CodeShareExists, control.CodeBadName},
+		codes: []string{problem.CodeShareExists, problem.CodeBadName},
 	}
 }
 
@@ -109,11 +111,11 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 	case err == nil:
 		f.Intro = s.locale().plainEach(s.style().Promotion(would, s.API.Now()))
 		f.Fixed = s.locale().previewOf(would.Restore)
-	case control.AsError(err).Code == control.CodeShareExists:
+	case problem.AsError(err).Code == problem.CodeShareExists:
 		f.Intro = []string{"Later changes on " + replica.Source + " will not be in it, and its runs will be refused."}
 		name.Help = "The original name is taken. Choose another, or rename the existing share first."
-	case slices.Contains([]string{control.CodePartMissing, control.CodeSnapshotDamaged, control.CodeBadName}, control.AsError(err).Code):
-		f.Intro = s.locale().plainEach(append([]string{control.AsError(err).Msg}, control.AsError(err).Facts...))
+	case slices.Contains([]string{problem.CodePartMissing, problem.CodeSnapshotDamaged, problem.CodeBadName}, problem.AsError(err).Code):
+		f.Intro = s.locale().plainEach(append([]string{problem.AsError(err).Msg}, problem.AsError(err).Facts...))
 	default:
 		return nil, err
 	}
@@ -136,10 +138,10 @@ func (s *Server) reverseReplica(r *http.Request) (*form, error) {
 		Fields: []*field{{
 			Name: "pool", Label: "Pool on " + replica.Source, Kind: selectField, read: into(&req.Pool, verbatim),
 			Options: s.poolOptions("Same pool as the original share", pools),
-			codes:   []string{control.CodePoolNotFound, control.CodeNotGranted},
+			codes:   []string{problem.CodePoolNotFound, problem.CodeNotGranted},
 		}, {
 			Name: "every", Label: "Interval", Value: input.SecondsText(cmp.Or(replica.EverySeconds, defaultEverySeconds)),
-			read: into(&req.EverySeconds, input.Every), codes: []string{control.CodeFrequencyTooSmall},
+			read: into(&req.EverySeconds, input.Every), codes: []string{problem.CodeFrequencyTooSmall},
 		}},
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.ReverseReplica(ctx, req)
@@ -220,7 +222,7 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	intro := []string{fmt.Sprintf("This permanently deletes %s from %s. The newest is from %s.",
-		control.Count(would.Snapshots, "restore point"), poolPhrase(would.Pool), s.locale().When(would.TakenAt))}
+		quantity.Count(would.Snapshots, "restore point"), poolPhrase(would.Pool), s.locale().When(would.TakenAt))}
 	if would.LastCopy {
 		intro = append(intro, "Warning: neither the share nor another copy that is as new was found.")
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -25,7 +26,7 @@ func (s *Server) declareRoutine(r *http.Request) (*form, error) {
 	req := acknowledgementOf(r)
 	req.Routine = true
 	if len(req.Shares) == 0 {
-		return nil, control.Usage("this link names no share.")
+		return nil, problem.Usage("this link names no share.")
 	}
 	which := strings.Join(req.Shares, ", ")
 	return &form{
@@ -85,7 +86,7 @@ func (s *Server) endRoutine(r *http.Request) (*form, error) {
 				return nil, err
 			}
 			if !would.EndedRoutine {
-				return nil, control.Usage("%s treats no mass change in %s as normal.", s.API.Name(), of.Share)
+				return nil, problem.Usage("%s treats no mass change in %s as normal.", s.API.Name(), of.Share)
 			}
 			changes := []string{s.API.Name() + " warns about every mass change in " + of.Share + " again."}
 			if setting := of.guardSetting(); setting != "" {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 )
@@ -17,7 +18,7 @@ type settingsEntry struct {
 
 type shownSettings struct {
 	Entries []settingsEntry
-	Tested  control.RestoreTest
+	Tested  fileapi.RestoreTest
 }
 
 func (s *Server) settings(r *http.Request) (any, error) {

@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
@@ -148,7 +150,7 @@ func (s *Server) skipStep(r *http.Request) (*form, error) {
 	if name := stepName(param(r, "step")); slices.Contains(stepNames, name) {
 		names = []stepName{name}
 	} else if name != "" {
-		return nil, control.Usage("unknown step %q.", control.Plain(string(name)))
+		return nil, problem.Usage("unknown step %q.", shell.Plain(string(name)))
 	}
 	return &form{Title: "Skip the set-up", Button: "Skip", submit: func(context.Context) (outcome, error) {
 		return outcome{}, s.change(func(p *state.Page) {

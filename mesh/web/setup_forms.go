@@ -6,7 +6,10 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -32,7 +35,7 @@ func (s *Server) acceptCopies(r *http.Request) (*form, error) {
 	var req control.AllowPool
 	source := &field{
 		Name: "appliance", Label: "Accept copies from", Kind: selectField, read: into(&req.Appliance, required),
-		codes: []string{control.CodeApplianceNotFound},
+		codes: []string{problem.CodeApplianceNotFound},
 	}
 	for _, a := range others {
 		source.Options = append(source.Options, option{a.Name, a.Name})
@@ -40,7 +43,7 @@ func (s *Server) acceptCopies(r *http.Request) (*form, error) {
 	pool := &field{
 		Name: "pool", Label: "Keep them in pool", Kind: selectField, Options: s.poolOptions("", pools)[1:], Value: roomiestPool(pools),
 		Help: "You can set a quota later, under Pools.", read: into(&req.Pool, required),
-		codes: []string{control.CodePoolNotFound, control.CodePoolAbsent},
+		codes: []string{problem.CodePoolNotFound, problem.CodePoolAbsent},
 	}
 	return &form{
 		Title: "Accept copies on " + s.API.Name(), Button: "Accept copies", Fields: []*field{source, pool},
@@ -58,21 +61,21 @@ func (s *Server) testRestore(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	var req control.TestRestore
+	var req fileapi.TestRestore
 	share := &field{Name: "from-share", Label: "Share", Kind: selectField, Options: []option{{"", "Any share"}}, read: into(&req.Path, verbatim)}
 	for _, one := range shares {
 		if len(one.ReplicatesTo) > 0 {
-			share.Options = append(share.Options, option{control.EscapePath(one.Pool + ":" + one.Name), one.Name})
+			share.Options = append(share.Options, option{shell.EscapePath(one.Pool + ":" + one.Name), one.Name})
 		}
 	}
 	var planned control.RestoreTest
 	plan := func(ctx context.Context) (err error) {
-		req.Dry = dryRun
+		req.DryRun = true
 		planned, err = s.API.TestRestore(ctx, req)
 		return err
 	}
 	restore := func(ctx context.Context, _ *job) (outcome, error) {
-		test, err := s.API.TestRestore(ctx, control.TestRestore{Path: planned.Path})
+		test, err := s.API.TestRestore(ctx, fileapi.TestRestore{Path: planned.Path})
 		if err != nil {
 			return outcome{}, err
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
@@ -74,7 +75,7 @@ type setupFacts struct {
 	folders  []string // paths
 	vaults   []control.Vault
 	channels []control.AlertChannel
-	restored control.RestoreTest
+	restored fileapi.RestoreTest
 	skipped  []string
 }
 
@@ -310,7 +311,7 @@ func (f setupFacts) restore() setupStep {
 	return step
 }
 
-func (l locale) describeRestoreTest(t control.RestoreTest) string {
+func (l locale) describeRestoreTest(t fileapi.RestoreTest) string {
 	appliance, pool, _ := strings.Cut(t.Location, ":")
 	place := l.Place(appliance, pool)
 	return fmt.Sprintf("Restored %s from %s %s. It matches the original, and you can delete it.", t.To, place, l.When(t.TestedAt))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
@@ -33,10 +34,10 @@ type sharePage struct {
 // shareContent is the part of the page for which other appliances are asked.
 type shareContent struct {
 	history      []control.Snapshot // newest first
-	HistoryError *control.Error
+	HistoryError *problem.Error
 	Files        fileBrowser
-	Silent       []control.Silence // the places that should have answered
-	Away         []control.Silence // those that are away as planned
+	Silent       []problem.Silence // the places that should have answered
+	Away         []problem.Silence // those that are away as planned
 }
 
 // shareMove is a button that changes where a share is live.
@@ -99,14 +100,14 @@ func (s *Server) loadShareContent(r *http.Request, family []subject) (content sh
 	if !of.hasHistory() {
 		return content
 	}
-	ctx, silences := control.WithSilences(r.Context())
+	ctx, silences := problem.WithSilences(r.Context())
 	var browsing sync.WaitGroup
 	browsing.Go(func() { content.Files = s.browse(ctx, of, browseRequestOf(r)) })
 	history, err := s.historyOf(ctx, of)
 	browsing.Wait()
 	content.history = history
 	if err != nil {
-		content.HistoryError = control.AsError(err)
+		content.HistoryError = problem.AsError(err)
 	}
 	content.Silent, content.Away = sortSilences(family, silences())
 	return content

@@ -3,12 +3,13 @@ package web
 import (
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
 // sortSilences separates the places that deserve a warning from the disks that are away as planned. It drops the places
 // that await their first copy, because they have nothing to show.
-func sortSilences(family []subject, all []control.Silence) (unexpected, away []control.Silence) {
+func sortSilences(family []subject, all []problem.Silence) (unexpected, away []problem.Silence) {
 	for _, one := range all {
 		copies := copiesIn(family, one)
 		isOverdue := func(c control.Copy) bool { return !c.Away || c.Late }
@@ -27,12 +28,12 @@ func sortSilences(family []subject, all []control.Silence) (unexpected, away []c
 }
 
 // covers reports whether a silence is about a pool, or about its whole appliance.
-func covers(one control.Silence, appliance, pool string) bool {
+func covers(one problem.Silence, appliance, pool string) bool {
 	return one.Appliance == appliance && (one.Pool == "" || one.Pool == pool)
 }
 
 // copiesIn returns the reported copies of some subjects in a silent place.
-func copiesIn(family []subject, place control.Silence) (copies []control.Copy) {
+func copiesIn(family []subject, place problem.Silence) (copies []control.Copy) {
 	for _, of := range family {
 		if of.Protection == nil {
 			continue
@@ -47,7 +48,7 @@ func copiesIn(family []subject, place control.Silence) (copies []control.Copy) {
 }
 
 // awaitsFirstCopy reports whether a task has yet to bring one of some subjects to a silent place.
-func awaitsFirstCopy(family []subject, place control.Silence) bool {
+func awaitsFirstCopy(family []subject, place problem.Silence) bool {
 	isFirst := func(t control.Task) bool { return covers(place, t.Target, t.TargetPool) && t.Base == "" }
 	return slices.ContainsFunc(family, func(of subject) bool { return slices.ContainsFunc(of.currentTasks(), isFirst) })
 }

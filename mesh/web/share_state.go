@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -47,7 +48,7 @@ func (l locale) copyCellOf(c control.Copy) copyCell {
 	cell := copyCell{placeColumn: placeColumn{c.Appliance, c.Pool}, Place: l.Place(c.Appliance, c.Pool), Tone: warn}
 	age := "age unknown"
 	if c.AgeSeconds != nil {
-		age = l.Ago(l.Now.Add(-control.Seconds(*c.AgeSeconds)))
+		age = l.Ago(l.Now.Add(-quantity.Seconds(*c.AgeSeconds)))
 	}
 	switch {
 	case c.State == string(control.StatePromoted):

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
@@ -59,8 +60,8 @@ func TestSharePage_SizeWithManySnapshots(t *testing.T) {
 	of := ownShare("photos", task.Active, "nas-b", "nas-c")
 	content := shareContent{history: spacedHistory(2000, 30*time.Minute), Files: fileBrowser{of: of}}
 	for i := range filesPerPage {
-		file := control.File{Path: fmt.Sprintf("Holiday in the mountains, picture %04d.jpg", i), Type: control.FileRegular}
-		content.Files.Rows = append(content.Files.Rows, content.Files.rowOf(".", file, content.history[0].Name, control.FileModified))
+		file := fileapi.File{Path: fmt.Sprintf("Holiday in the mountains, picture %04d.jpg", i), Type: fileapi.FileRegular}
+		content.Files.Rows = append(content.Files.Rows, content.Files.rowOf(".", file, content.history[0].Name, fileapi.FileModified))
 	}
 	got := renderShare(t, of, content)
 	wantInOrder(t, got, "2,000 restore points", "Earlier", "Last 30 days", "Last 24 hours", "picture 0099.jpg")

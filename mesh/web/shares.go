@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 )
 
 // shareFilter is a value of the parameter "show".
@@ -28,7 +28,7 @@ type sharesPage struct {
 	Show    string
 	Filters []filterChoice
 	Total   int
-	Silent  []control.Silence
+	Silent  []problem.Silence
 }
 
 type filterChoice struct {
@@ -53,7 +53,7 @@ func (r shareRow) Key() string { return elementKey(r.Address) }
 const maxDepth = 4
 
 func (s *Server) shares(r *http.Request) (any, error) {
-	ctx, silences := control.WithSilences(r.Context())
+	ctx, silences := problem.WithSilences(r.Context())
 	all, err := s.subjects(ctx)
 	if err != nil {
 		return nil, err

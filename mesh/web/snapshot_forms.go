@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -16,7 +18,7 @@ import (
 func (s *Server) snapshotField(snapshots []control.Snapshot, to *string) *field {
 	f := &field{
 		Name: "snapshot", Label: "Restore point", Kind: selectField, read: into(to, verbatim),
-		codes: []string{control.CodeSnapshotNotFound},
+		codes: []string{problem.CodeSnapshotNotFound},
 	}
 	l := s.locale()
 	for i, snap := range snapshots {
@@ -48,7 +50,7 @@ func (s *Server) describeSnapshot(r *http.Request) (string, error) {
 			return "the restore point from " + s.locale().When(snap.TakenAt), nil
 		}
 	}
-	return "", cmp.Or[error](err, control.Errorf(control.CodeSnapshotNotFound, "the restore point %q no longer exists.", name))
+	return "", cmp.Or[error](err, problem.Errorf(problem.CodeSnapshotNotFound, "the restore point %q no longer exists.", name))
 }
 
 func pinFields(terms *control.PinTerms) []*field {
@@ -160,11 +162,11 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
 		Intro: []string{"Pinned restore points stay, and so do those that the next copy needs. You will be asked to confirm."},
 		Fields: []*field{{
 			Name: "before", Label: "Older than", Help: "For example 90 days ago or 2026-12-22.",
-			read: into(&req.Before, required), codes: []string{control.CodeUsage, control.CodeSnapshotNotFound},
+			read: into(&req.Before, required), codes: []string{problem.CodeUsage, problem.CodeSnapshotNotFound},
 		}},
 		warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.DeleteSnapshots(ctx, control.DeleteSnapshots{Share: req.Share, Before: req.Before, Dry: dryRun})
-			count := control.Count(int64(len(would.Snapshots)), "restore point")
+			count := quantity.Count(int64(len(would.Snapshots)), "restore point")
 			warning := "This deletes " + count + " on " + s.API.Name() + " and cannot be undone."
 			return append([]string{warning}, s.locale().lostHistory(would.History)...), err
 		},
@@ -174,5 +176,5 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
 
 func (s *Server) deleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (outcome, error) {
 	change, err := s.API.DeleteSnapshots(ctx, req)
-	return outcome{Notice: "Deleted " + control.Count(int64(len(change.Snapshots)), "restore point"), Details: change.Warnings}, err
+	return outcome{Notice: "Deleted " + quantity.Count(int64(len(change.Snapshots)), "restore point"), Details: change.Warnings}, err
 }

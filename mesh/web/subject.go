@@ -4,9 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/state/task"
 )
 
@@ -63,7 +64,7 @@ func (s *Server) chooseSubject(all []subject, name string) (subject, error) {
 		}
 		return found[0], nil
 	}
-	return subject{}, control.Errorf(control.CodeShareNotFound, "there is no share %q on %s.", name, s.API.Name())
+	return subject{}, problem.Errorf(problem.CodeShareNotFound, "there is no share %q on %s.", name, s.API.Name())
 }
 
 // otherNames returns the names that commands accept besides the address.

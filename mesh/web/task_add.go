@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
@@ -38,7 +40,7 @@ func (s *Server) addTask(r *http.Request) (*form, error) {
 	target := &field{
 		Name: "to", Label: "Target", Kind: selectField, Options: targets, read: into(&n.To, verbatim),
 		Help:  "An appliance gives access on its Pools page.",
-		codes: []string{control.CodeSelfTarget, control.CodePeerUnreachable, control.CodePoolNotFound, control.CodeNotGranted},
+		codes: []string{problem.CodeSelfTarget, problem.CodePeerUnreachable, problem.CodePoolNotFound, problem.CodeNotGranted},
 	}
 	if len(targets) > 0 {
 		n.To = cmp.Or(param(r, "to"), targets[0].Value) // until the field is read
@@ -71,11 +73,11 @@ func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, targ
 	}
 	share := &field{
 		Name: "share", Label: "Share", Kind: selectField, Options: shares, read: into(&n.Share, verbatim),
-		codes: []string{control.CodeShareNotFound, control.CodeTaskExists, control.CodeShareHandedOver},
+		codes: []string{problem.CodeShareNotFound, problem.CodeTaskExists, problem.CodeShareHandedOver},
 	}
 	name := &field{
 		Name: "name", Label: "Task name", Help: "By default, it is named after the share and the target.", Advanced: true,
-		read: into(&n.Name, trimmed), codes: []string{control.CodeBadName},
+		read: into(&n.Name, trimmed), codes: []string{problem.CodeBadName},
 	}
 	return &form{
 		Title: title, Button: title, Fields: slices.Concat([]*field{share}, target, n.settings.collapsed(), []*field{name}),
@@ -176,7 +178,7 @@ func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options [
 		address := share.Pool + ":" + share.Name
 		label := share.Name + " in " + share.Pool + s.style().Size(", %s", share.ReferencedBytes)
 		if len(share.ReplicatesTo) > 0 {
-			label += " (" + control.Count(int64(len(share.ReplicatesTo)), "task") + ")"
+			label += " (" + quantity.Count(int64(len(share.ReplicatesTo)), "task") + ")"
 		}
 		options = append(options, option{address, label})
 	}

@@ -8,8 +8,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
@@ -115,7 +116,7 @@ func (s *Server) renameTask(_ context.Context, t control.Task) (*form, error) {
 		Title: "Rename " + t.Name, Button: "Rename",
 		Fields: []*field{{
 			Name: "name", Label: "Task name", Value: t.Name, read: into(&req.Name, required),
-			codes: []string{control.CodeBadName, control.CodeTaskExists},
+			codes: []string{problem.CodeBadName, problem.CodeTaskExists},
 		}},
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.RenameTask(ctx, req)

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state/task"
@@ -78,7 +80,7 @@ func (e *settingsEditor) read(in setting.Input, f *field, what, text string) err
 	case f.Name == whenFullInput && e.hasChosenFits():
 		return nil
 	case text == "":
-		return control.Usage("give an interval, a time of day or a cron schedule.")
+		return problem.Usage("give an interval, a time of day or a cron schedule.")
 	}
 	patch := e.patch
 	if err := in.Read(&patch, what, text); err != nil {
@@ -94,7 +96,7 @@ func (e *settingsEditor) read(in setting.Input, f *field, what, text string) err
 
 // withoutFlag replaces the name of a command-line flag in an error.
 func withoutFlag(err error, flag, what string) error {
-	e := *control.AsError(err)
+	e := *problem.AsError(err)
 	e.Msg = strings.Replace(e.Msg, "--"+flag, what, 1)
 	return &e
 }
@@ -115,7 +117,7 @@ func spellDuration(text string) string {
 	for suffix, unit := range map[string]string{"s": "second", "m": "minute", "h": "hour", "d": "day"} {
 		number, hasUnit := strings.CutSuffix(text, suffix)
 		if n, err := strconv.ParseInt(number, 10, 64); hasUnit && err == nil {
-			return control.Count(n, unit)
+			return quantity.Count(n, unit)
 		}
 	}
 	return text

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -116,7 +117,7 @@ func (l locale) SpanOfSeconds(seconds *float64) string {
 	case *seconds < 1:
 		return "under 1 s"
 	}
-	return l.Span(control.Seconds(*seconds))
+	return l.Span(quantity.Seconds(*seconds))
 }
 
 // AgoInSeconds is like Ago for an age. It returns "Not yet" for nil.
@@ -124,7 +125,7 @@ func (l locale) AgoInSeconds(seconds *float64) string {
 	if seconds == nil {
 		return "Not yet"
 	}
-	return l.Ago(l.Now.Add(-control.Seconds(*seconds)))
+	return l.Ago(l.Now.Add(-quantity.Seconds(*seconds)))
 }
 
 // Rate formats bytes per second.

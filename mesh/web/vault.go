@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/text/say"
 )
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -74,7 +75,7 @@ func (a *vaultAccess) isBucket() bool { return storageOf(a.Location) == inBucket
 func (a *vaultAccess) locationField(label, help string) *field {
 	return &field{
 		Name: locationInput, Label: label, Help: help, Value: a.knownLocation, read: into(&a.Location, trimmed),
-		codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
+		codes:   []string{problem.CodeVaultNotFound, problem.CodePoolAbsent},
 		conceal: mayHoldSecret, survivesError: true,
 	}
 }
@@ -157,17 +158,17 @@ func (a *vaultAccess) readBucket(_, text string) error {
 	switch {
 	case bucket == "" && a.endpoint == "":
 		if a.Location == "" && !a.isOptional {
-			return control.Usage("enter a location, or an endpoint and a bucket.")
+			return problem.Usage("enter a location, or an endpoint and a bucket.")
 		}
 		return nil
 	case bucket == "" || a.endpoint == "":
-		return control.Usage("enter both the endpoint and the bucket, or only a location.")
+		return problem.Usage("enter both the endpoint and the bucket, or only a location.")
 	case a.Location != "" && a.Location != a.knownLocation:
-		return control.Usage("enter either a location, or an endpoint and a bucket.")
+		return problem.Usage("enter either a location, or an endpoint and a bucket.")
 	}
 	at, err := s3.JoinAddress(a.endpoint, bucket)
 	if err != nil {
-		return control.Usage("%v.", err)
+		return problem.Usage("%v.", err)
 	}
 	a.Location = at.String()
 	return nil
@@ -180,11 +181,11 @@ func (a *vaultAccess) readSecretKey(what, text string) (err error) {
 	hasAny := a.accessKey != "" || a.secretKey != ""
 	hasBoth := a.accessKey != "" && a.secretKey != ""
 	if hasAny && a.isSSH() {
-		return control.Usage("an SSH server takes no access key or secret key. Use the field for the SSH password.")
+		return problem.Usage("an SSH server takes no access key or secret key. Use the field for the SSH password.")
 	}
 	keepsStored := !hasAny && a.Location == a.knownLocation
 	if a.isBucket() && !hasBoth && !keepsStored {
-		return control.Usage("a bucket needs an access key and a secret key. Enter both.")
+		return problem.Usage("a bucket needs an access key and a secret key. Enter both.")
 	}
 	return nil
 }
@@ -195,7 +196,7 @@ func (a *vaultAccess) readRegion(what, text string) (err error) {
 	}
 	hasSettings := a.region != "" || a.storageClass != "" || a.usesHostStyle
 	if hasSettings && a.accessKey == "" {
-		return control.Usage("the settings of a bucket are stored with the access key and the secret key. Enter them too.")
+		return problem.Usage("the settings of a bucket are stored with the access key and the secret key. Enter them too.")
 	}
 	return nil
 }
@@ -204,7 +205,7 @@ func (a *vaultAccess) readRegion(what, text string) (err error) {
 func credential(_, text string) (string, error) {
 	text = strings.TrimSpace(text)
 	if strings.ContainsFunc(text, func(r rune) bool { return r == '\'' || unicode.IsControl(r) }) {
-		return "", control.Usage("this must be one line without an apostrophe.")
+		return "", problem.Usage("this must be one line without an apostrophe.")
 	}
 	return text, nil
 }
@@ -212,7 +213,7 @@ func credential(_, text string) (string, error) {
 func keyField(help string, read reader) *field {
 	return &field{
 		Name: "key", Label: "Recovery key", Kind: secretField, IsLegible: true, Help: help, read: read,
-		codes: []string{control.CodeKeyNeeded, control.CodeWrongKey}, survivesError: true,
+		codes: []string{problem.CodeKeyNeeded, problem.CodeWrongKey}, survivesError: true,
 	}
 }
 
@@ -268,9 +269,9 @@ func (s *Server) sendVaultAccess(ctx context.Context, a *vaultAccess) (control.V
 	if err == nil {
 		return change, nil
 	}
-	failure := *control.AsError(err)
+	failure := *problem.AsError(err)
 	failure.Facts = slices.DeleteFunc(slices.Clone(failure.Facts), func(fact string) bool { return strings.Contains(fact, " --") })
-	if failure.Code == control.CodeHostKeyNeeded {
+	if failure.Code == problem.CodeHostKeyNeeded {
 		failure.Facts = append(failure.Facts, enterHostKey)
 	}
 	return control.VaultChange{}, &failure

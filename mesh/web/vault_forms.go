@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -20,7 +21,7 @@ const takeOverLabel = "Take it over from the appliance that writes it, which the
 func (s *Server) addVault(r *http.Request) (*form, error) {
 	a := &vaultAccess{}
 	name := &field{
-		Name: "name", Label: "Name", Help: "For example, usb or cloud.", read: into(&a.Name, required), codes: []string{control.CodeBadName},
+		Name: "name", Label: "Name", Help: "For example, usb or cloud.", read: into(&a.Name, required), codes: []string{problem.CodeBadName},
 	}
 	add := func(ctx context.Context) (outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)
@@ -330,7 +331,7 @@ func (s *Server) moment(what, text string) (string, error) {
 		return "", err
 	}
 	if _, err := parse.Moment(text, s.API.Now().In(s.Zone())); err != nil {
-		return "", control.Usage("%v.", err)
+		return "", problem.Usage("%v.", err)
 	}
 	return text, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // checkRecoverable fails if no choice in the recovery form would restore a share from a vault.
@@ -29,5 +28,5 @@ func (s *Server) checkRecoverable(ctx context.Context, a vaultAccess) error {
 			return err
 		}
 	}
-	return fail.NothingToRecover(plan)
+	return control.NothingToRecover(plan)
 }

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 	"btrmesh/vault/sftp"
 )
 
@@ -17,7 +17,7 @@ func (a *vaultAccess) sshAccountFields(folder string) (server, user, path *field
 	var at sftp.Location
 	server = &field{
 		Name: "server", Label: "Server", Help: "Its name or address, and its port unless that is 22: box.example.org:23.",
-		codes: []string{control.CodePoolAbsent}, conceal: hasPassword,
+		codes: []string{problem.CodePoolAbsent}, conceal: hasPassword,
 		read: func(_, text string) (err error) {
 			at.Account, err = parseSSHServer(strings.TrimSpace(text))
 			a.Location = at.String() // the fields for the login check its kind
@@ -29,7 +29,7 @@ func (a *vaultAccess) sshAccountFields(folder string) (server, user, path *field
 		return err
 	}}
 	path = &field{
-		Name: "folder", Label: "Folder", Value: folder, Default: folder, codes: []string{control.CodeVaultNotFound},
+		Name: "folder", Label: "Folder", Value: folder, Default: folder, codes: []string{problem.CodeVaultNotFound},
 		Help: "In the account's home, unless it starts with a slash. A Synology needs /SHARED-FOLDER/" + folder + ".",
 		read: func(_, text string) error {
 			at.Path = strings.TrimSpace(text)
@@ -38,7 +38,7 @@ func (a *vaultAccess) sshAccountFields(folder string) (server, user, path *field
 				return nil
 			}
 			if _, err := sftp.ParseLocation(a.Location); err != nil {
-				return control.Usage("%v.", err)
+				return problem.Usage("%v.", err)
 			}
 			return nil
 		},
@@ -60,7 +60,7 @@ func parseSSHServer(text string) (sftp.Account, error) {
 	}
 	parsed, err := sftp.ParseLocation(sftp.Scheme + "//user@" + address + "/folder")
 	if err != nil || hasPassword(text) || strings.Contains(address, "/") {
-		return sftp.Account{}, control.Usage("enter only the server's name or address, such as box.example.org or 192.0.2.7:2222.")
+		return sftp.Account{}, problem.Usage("enter only the server's name or address, such as box.example.org or 192.0.2.7:2222.")
 	}
 	parsed.User = user
 	return parsed.Account, nil
@@ -75,7 +75,7 @@ func (a *vaultAccess) sshPasswordField() *field {
 	}
 	return &field{
 		Name: "ssh-password", Label: "SSH password", Kind: secretField, OneOfSeveral: true, Help: help,
-		codes: []string{control.CodeLoginNeeded}, ask: askToInstallKey, survivesError: true, storages: onlySSH,
+		codes: []string{problem.CodeLoginNeeded}, ask: askToInstallKey, survivesError: true, storages: onlySSH,
 		read: func(_, password string) error {
 			if password == "" {
 				return nil
@@ -101,13 +101,13 @@ func (a *vaultAccess) sshKeyField() *field {
 
 func (a *vaultAccess) setSSHLogin(credentials string) error {
 	if !a.isSSH() {
-		return control.Usage("this is only for a location of the form sftp:USER@HOST:PATH.")
+		return problem.Usage("this is only for a location of the form sftp:USER@HOST:PATH.")
 	}
 	if a.Credentials != "" {
-		return control.Usage("enter either a password or a private key.")
+		return problem.Usage("enter either a password or a private key.")
 	}
 	if _, err := sftp.ParseLogin([]byte(credentials)); err != nil {
-		return control.Usage("%v.", err)
+		return problem.Usage("%v.", err)
 	}
 	a.Credentials = credentials
 	return nil
@@ -119,7 +119,7 @@ func (a *vaultAccess) hostKeyField() *field {
 	return &field{
 		Name: hostKeyInput, Label: "Host key", Advanced: true, storages: onlySSH,
 		Help: "The fingerprint of the SSH server, if you know it. It begins with SHA256, and a recovery sheet has it.",
-		read: into(&a.HostKey, trimmed), codes: []string{control.CodeHostKeyNeeded}, ask: a.askForHostKey,
+		read: into(&a.HostKey, trimmed), codes: []string{problem.CodeHostKeyNeeded}, ask: a.askForHostKey,
 	}
 }
 
@@ -127,8 +127,8 @@ func (a *vaultAccess) hostKeyField() *field {
 const enterHostKey = "if it is right, enter it as the host key"
 
 // askForHostKey asks whether the fingerprint that a server has shown is its own.
-func (a *vaultAccess) askForHostKey(refusal *control.Error) *question {
-	fingerprint := refusal.Args[control.ArgHostKey]
+func (a *vaultAccess) askForHostKey(refusal *problem.Error) *question {
+	fingerprint := refusal.Args[problem.ArgHostKey]
 	at, err := sftp.ParseLocation(a.Location)
 	if err != nil || fingerprint == "" {
 		return nil
@@ -151,8 +151,8 @@ func (a *vaultAccess) askForHostKey(refusal *control.Error) *question {
 }
 
 // askToInstallKey shows the public key that a server does not accept yet. It returns nil for a refused password.
-func askToInstallKey(refusal *control.Error) *question {
-	if refusal.Args[control.ArgPublicKey] == "" || len(refusal.Facts) < 2 {
+func askToInstallKey(refusal *problem.Error) *question {
+	if refusal.Args[problem.ArgPublicKey] == "" || len(refusal.Facts) < 2 {
 		return nil
 	}
 	return &question{

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
-	"btrmesh/mesh/core/control"
 )
 
 // view describes a page.
@@ -78,10 +78,10 @@ func (v view) url(r *http.Request) string {
 // show serves a view or one of the actions on it.
 func (s *Server) show(w http.ResponseWriter, r *http.Request, v view) {
 	if err := r.ParseForm(); err != nil {
-		s.fail(w, r, control.Usage("invalid request: %v.", err))
+		s.fail(w, r, problem.Usage("invalid request: %v.", err))
 		return
 	}
-	ctx, silences := control.WithSilences(r.Context())
+	ctx, silences := problem.WithSilences(r.Context())
 	r = r.WithContext(ctx)
 	if action := cmp.Or(r.FormValue("do"), v.action); action != "" || r.Method == http.MethodPost {
 		s.act(w, r, v, action)
@@ -89,7 +89,7 @@ func (s *Server) show(w http.ResponseWriter, r *http.Request, v view) {
 	}
 	var data any
 	err := stall.Attempt(ctx, func(ctx context.Context) (err error) {
-		ctx, silences = control.WithSilences(ctx)
+		ctx, silences = problem.WithSilences(ctx)
 		data, err = v.data(s, r.WithContext(ctx))
 		return err
 	})
@@ -100,7 +100,7 @@ func (s *Server) show(w http.ResponseWriter, r *http.Request, v view) {
 		p.Silent = silences()
 	}
 	if err != nil {
-		p.Fault, p.Live = control.AsError(err), ""
+		p.Fault, p.Live = problem.AsError(err), ""
 		s.write(w, r, "fault", p.Fault.Status(), p)
 		return
 	}

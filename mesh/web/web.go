@@ -19,9 +19,10 @@ import (
 	"golang.org/x/net/netutil"
 
 	"btrmesh/files/preview"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 )
 
@@ -219,7 +220,7 @@ func (s *Server) moveOrStay(ctx context.Context, address string) (control.WebAcc
 	}
 	if err := s.move(ctx, address); err != nil {
 		undoErr := s.move(ctx, set.Listen)
-		if _, explained := errors.AsType[*control.Error](err); explained && undoErr == nil {
+		if _, explained := errors.AsType[*problem.Error](err); explained && undoErr == nil {
 			return control.WebAccess{}, err
 		}
 		return control.WebAccess{}, fail.WebOff(errors.Join(err, undoErr).Error())
@@ -235,7 +236,7 @@ func (s *Server) checkListen(address string) error {
 		return err
 	}
 	if s.Settings.Listen != "" {
-		return control.Usage("the configuration file sets web.listen to %s.", s.Settings.Listen).
+		return problem.Usage("the configuration file sets web.listen to %s.", s.Settings.Listen).
 			Hint("after changing it: sudo systemctl restart btrmesh")
 	}
 	if _, _, err := net.SplitHostPort(address); address != off && err != nil {
@@ -269,14 +270,14 @@ func (s *Server) restart(ctx context.Context) error {
 // access returns the web UI's address, URL and certificate fingerprint.
 func (s *Server) access() (control.WebAccess, error) {
 	s.mu.Lock()
-	at, problem := s.address, s.problem
+	at, trouble := s.address, s.problem
 	s.mu.Unlock()
-	_, explained := errors.AsType[*control.Error](problem)
+	_, explained := errors.AsType[*problem.Error](trouble)
 	switch {
 	case explained:
-		return control.WebAccess{}, problem
-	case problem != nil:
-		return control.WebAccess{}, fail.WebOff(problem.Error())
+		return control.WebAccess{}, trouble
+	case trouble != nil:
+		return control.WebAccess{}, fail.WebOff(trouble.Error())
 	case at == "":
 		return control.WebAccess{Listen: off}, nil
 	}

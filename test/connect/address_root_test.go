@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
@@ -39,7 +40,7 @@ func TestPair_PrefersLANOverContainerBridges(t *testing.T) {
 	if err != nil || invite.Item.Address != a.Addr {
 		t.Errorf("the invite has address %q, want %s (%v)", invite.Item.Address, a.Addr, err)
 	}
-	b.Refuses(control.ExitNotAllowed, "172.17.0.1 is nas-b itself", "pair", "join", invite.Item.Code,
+	b.Refuses(problem.ExitNotAllowed, "172.17.0.1 is nas-b itself", "pair", "join", invite.Item.Code,
 		"--at", "172.17.0.1")
 	b.Must("pair", "join", invite.Item.Code, "--at", a.Addr)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quic-go/quic-go/testutils/simnet"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -76,7 +77,7 @@ func TestAddress_ManualAddressReachesPeerWithWrongAnnouncement(t *testing.T) {
 		f.WantMembers(2*time.Second, []*meshtest.Member{a, c}, a, b, c)
 		time.Sleep(meshtest.RecoveryTimeout)
 		_, err := c.Ping(c.Ctx(), control.ApplianceRequest{Appliance: "nas-b"})
-		meshtest.WantCode(t, err, control.CodePeerUnreachable)
+		meshtest.WantCode(t, err, problem.CodePeerUnreachable)
 		added, err := c.ChangeAddress(c.Ctx(), control.ChangeAddress{Appliance: "nas-b", Address: "10.0.0.2"})
 		if err != nil || added.Addresses[0].Address != "10.0.0.2:7945" || added.Addresses[0].From != control.AddressAdded {
 			t.Errorf("added: %+v, %v", added, err)
@@ -94,7 +95,7 @@ func TestAddress_ManualAddressReachesPeerWithWrongAnnouncement(t *testing.T) {
 			t.Error(err)
 		}
 		_, err = c.ChangeAddress(c.Ctx(), control.ChangeAddress{Appliance: "nas-b", Address: "10.0.0.2", Remove: true})
-		meshtest.WantCode(t, err, control.CodeAddressNotFound)
+		meshtest.WantCode(t, err, problem.CodeAddressNotFound)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/meshtest"
@@ -90,7 +91,7 @@ func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
 		a.NewShare("photos", map[string]string{"one": "1"})
 		task := a.Add("photos", b, 60)
 		time.Sleep(30 * time.Second)
-		a.WantFailure(task, control.CodeClonedIdentity, "")
+		a.WantFailure(task, problem.CodeClonedIdentity, "")
 		b.Restart()
 		wantDuplicate(b, "10.0.9.9:7945")
 		time.Sleep(2 * time.Minute)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -27,7 +28,7 @@ func TestGateway_UnreachableMemberIsNamedUntilTheHintIsFollowed(t *testing.T) {
 
 		const remedy = "on nas-c: sudo btrmesh gateway on"
 		_, err := a.Ping(a.Ctx(), control.ApplianceRequest{Appliance: b.Name})
-		if err == nil || !slices.Contains(control.AsError(err).Hints, remedy) {
+		if err == nil || !slices.Contains(problem.AsError(err).Hints, remedy) {
 			t.Errorf("ping failed with %v, want the hint %q", err, remedy)
 		}
 		if found := a.ConditionsOf("appliance.unreachable"); len(found) != 1 || found[0].Hints[0] != remedy {
@@ -185,7 +186,7 @@ func TestGateway_CodeAdmitsOneApplianceUntilItIsRevoked(t *testing.T) {
 	meshtest.WithHomes(t, 3, func(h *meshtest.Homes) {
 		a, b, server := h.A, h.B, h.Server
 		_, err := server.InviteToGateway(server.Ctx(), control.InviteToGateway{})
-		meshtest.WantCode(t, err, control.CodeGatewayOff)
+		meshtest.WantCode(t, err, problem.CodeGatewayOff)
 		server.MustSwitchGateway(true)
 		invite, err := server.InviteToGateway(server.Ctx(), control.InviteToGateway{TTLSeconds: 3600})
 		server.Check(err)
@@ -195,7 +196,7 @@ func TestGateway_CodeAdmitsOneApplianceUntilItIsRevoked(t *testing.T) {
 			a.Check(err)
 		}
 		_, err = b.UseGateway(b.Ctx(), use)
-		meshtest.WantCode(t, err, control.CodeInviteRefused)
+		meshtest.WantCode(t, err, problem.CodeInviteRefused)
 		_, err = b.JoinVia(invite.Code, server)
 		if err == nil || !strings.Contains(err.Error(), "gateway use") || strings.Contains(err.Error(), invite.Code) {
 			t.Errorf("pairing with a gateway's code: %v", err)
@@ -205,7 +206,7 @@ func TestGateway_CodeAdmitsOneApplianceUntilItIsRevoked(t *testing.T) {
 		server.Check(err)
 		time.Sleep(2 * time.Minute)
 		_, err = b.UseGateway(b.Ctx(), control.UseGateway{Code: late.Code, Address: server.Addr()})
-		meshtest.WantCode(t, err, control.CodeInviteRefused)
+		meshtest.WantCode(t, err, problem.CodeInviteRefused)
 
 		a.WantCondition("gateway.lost", false)
 		_, err = server.RevokeGatewayClient(server.Ctx(), control.RevokeGatewayClient{Client: invite.Name})
@@ -213,7 +214,7 @@ func TestGateway_CodeAdmitsOneApplianceUntilItIsRevoked(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		a.WantCondition("gateway.lost", true)
 		_, err = a.UseGateway(a.Ctx(), use)
-		meshtest.WantCode(t, err, control.CodeInviteRefused)
+		meshtest.WantCode(t, err, problem.CodeInviteRefused)
 		if strings.Contains(a.Log.String()+server.Log.String(), invite.Code[30:]) {
 			t.Error("a log contains the code")
 		}
@@ -229,7 +230,7 @@ func TestGateway_ConnectsNoJoinerWithoutAnInvite(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		began := time.Now()
 		_, err := h.B.JoinVia(code, h.Server)
-		meshtest.WantCode(t, err, control.CodeInviteRefused)
+		meshtest.WantCode(t, err, problem.CodeInviteRefused)
 		if h.Carried() != 0 || time.Since(began) > time.Second {
 			t.Errorf("the gateway carried %d bytes, and refused after %s", h.Carried(), time.Since(began))
 		}
@@ -265,7 +266,7 @@ func TestFailover_TreatsAnUnreachableSourceAsRunning(t *testing.T) {
 		h.Server.MustSwitchGateway(false)
 		h.WantPath(time.Minute, control.Unreachable)
 		_, err := b.ReplaceAppliance(b.Ctx(), control.ReplaceAppliance{Appliance: a.Name, Successor: h.Server.Name})
-		meshtest.WantCode(t, err, control.CodeUsage)
+		meshtest.WantCode(t, err, problem.CodeUsage)
 		if promoted := b.Promote("photos@nas-a"); !promoted.SourceOnline {
 			t.Error("the promotion does not warn that nas-a still runs")
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -35,7 +36,7 @@ func TestJoin_RejectsMemberOfAnotherMesh(t *testing.T) {
 		c.Admit(d)
 		code, _ := a.NewInvite(control.CreateInvite{})
 		_, err := d.JoinVia(code, a)
-		meshtest.WantCode(t, err, control.CodeOtherMesh)
+		meshtest.WantCode(t, err, problem.CodeOtherMesh)
 		if err != nil && err.Error() != "nas-d already belongs to a mesh of 2 appliances, nas-a to another." {
 			t.Errorf("error is %v", err)
 		}
@@ -99,7 +100,7 @@ func crashJoining(f *meshtest.Cluster, done func(a, c *meshtest.Member) bool, la
 	c.Start()
 	_, err := c.JoinVia(code, a)
 	if later > api.InviteLife {
-		meshtest.WantCode(t, err, control.CodeInviteExpired)
+		meshtest.WantCode(t, err, problem.CodeInviteExpired)
 		code, _ = b.NewInvite(control.CreateInvite{})
 		_, err = c.JoinVia(code, b)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -93,7 +94,7 @@ func wantAge(t *testing.T, l *lab.Lab, a, stopped *lab.Appliance) {
 		if pools := poolsOf(answer.Value); len(pools) != len(l.Nodes) {
 			t.Fatalf("%s shows the pools of %q", a.Name, pools)
 		}
-		return slices.ContainsFunc(answer.Silent, func(s control.Silence) bool {
+		return slices.ContainsFunc(answer.Silent, func(s problem.Silence) bool {
 			return s.Appliance == stopped.Name && !s.AsOf.IsZero()
 		})
 	})

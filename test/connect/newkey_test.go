@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/meshtest"
@@ -38,7 +39,7 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 
 		loseKey(a)
 		_, err := b.Ping(b.Ctx(), control.ApplianceRequest{Appliance: a.Name})
-		if !strings.Contains(strings.Join(control.AsError(err).Hints, " "), "appliance remove nas-a --lost") {
+		if !strings.Contains(strings.Join(problem.AsError(err).Hints, " "), "appliance remove nas-a --lost") {
 			t.Errorf("another key at the address: %v", err)
 		}
 		if _, err := b.RemoveAppliance(b.Ctx(), control.RemoveAppliance{Appliance: a.Name, Lost: true}); err != nil {

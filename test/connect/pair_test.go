@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -76,11 +77,11 @@ func TestInvite_WrongSecretUsesUpAttempts(t *testing.T) {
 		guess.ID = right.ID
 		for range membership.InviteTries {
 			_, err := b.JoinVia(guess.Code(), a)
-			meshtest.WantCode(t, err, control.CodeInviteRefused)
+			meshtest.WantCode(t, err, problem.CodeInviteRefused)
 			time.Sleep(2 * time.Second)
 		}
 		_, err = b.JoinVia(code, a)
-		meshtest.WantCode(t, err, control.CodeInviteRefused) // no attempts remain for the correct code
+		meshtest.WantCode(t, err, problem.CodeInviteRefused) // no attempts remain for the correct code
 		shown, err := a.InviteNumber(number)
 		if err != nil || shown.State == control.OpenInvite {
 			t.Errorf("invite: %+v, %v", shown, err)
@@ -97,10 +98,10 @@ func TestInvite_RejectedByOtherAppliance(t *testing.T) {
 		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
 		code, _ := a.NewInvite(control.CreateInvite{})
 		_, err := b.JoinVia(code, c)
-		meshtest.WantCode(t, err, control.CodeInviteRefused) // no invite is open there
+		meshtest.WantCode(t, err, problem.CodeInviteRefused) // no invite is open there
 		c.NewInvite(control.CreateInvite{})
 		_, err = b.JoinVia(code, c)
-		meshtest.WantCode(t, err, control.CodeInviteMismatch)
+		meshtest.WantCode(t, err, problem.CodeInviteMismatch)
 		if applianceList(b) != "nas-b online" || applianceList(c) != "nas-c online" {
 			t.Errorf("nas-b knows %s; nas-c knows %s", applianceList(b), applianceList(c))
 		}
@@ -116,7 +117,7 @@ func TestInvite_SingleUse(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := c.JoinVia(code, a)
-		meshtest.WantCode(t, err, control.CodeInviteUsed)
+		meshtest.WantCode(t, err, problem.CodeInviteUsed)
 		if err != nil && !strings.Contains(err.Error(), b.Identity.ID().Short()) {
 			t.Errorf("the error does not say who used it: %v", err)
 		}
@@ -139,13 +140,13 @@ func TestInvite_Expired(t *testing.T) {
 		a.NewInvite(control.CreateInvite{}) // a second invite keeps pairing open
 		time.Sleep(3 * time.Minute)
 		_, err := b.JoinVia(code, a)
-		meshtest.WantCode(t, err, control.CodeInviteExpired)
+		meshtest.WantCode(t, err, problem.CodeInviteExpired)
 		if err != nil && err.Error() != "this invite expired 2 minutes ago." {
 			t.Errorf("error is %v", err)
 		}
 		time.Sleep(2 * time.Hour)
 		_, err = b.JoinVia(code, a)
-		meshtest.WantCode(t, err, control.CodeInviteRefused)
+		meshtest.WantCode(t, err, problem.CodeInviteRefused)
 		if err != nil && err.Error() != "10.0.0.1 has no open invite." {
 			t.Errorf("error is %v", err)
 		}
@@ -162,9 +163,9 @@ func TestInvite_Revoked(t *testing.T) {
 			t.Fatalf("revoke: %+v, %v", got, err)
 		}
 		_, err := b.JoinVia(code, a)
-		meshtest.WantCode(t, err, control.CodeInviteRefused)
+		meshtest.WantCode(t, err, problem.CodeInviteRefused)
 		_, err = a.RevokeInvite(a.Ctx(), control.InviteRequest{Number: number})
-		meshtest.WantCode(t, err, control.CodeInviteNotFound)
+		meshtest.WantCode(t, err, problem.CodeInviteNotFound)
 	})
 }
 
@@ -173,9 +174,9 @@ func TestJoin_RejectsOwnInvite(t *testing.T) {
 		t := f.T
 		code, _ := f.Nodes[0].NewInvite(control.CreateInvite{})
 		_, err := f.Nodes[0].JoinVia(code, f.Nodes[0])
-		meshtest.WantCode(t, err, control.CodeUsage)
+		meshtest.WantCode(t, err, problem.CodeUsage)
 		_, err = f.Nodes[0].JoinVia(code[:20], f.Nodes[0])
-		meshtest.WantCode(t, err, control.CodeUsage)
+		meshtest.WantCode(t, err, problem.CodeUsage)
 	})
 }
 
@@ -189,7 +190,7 @@ func TestJoin_RejectsNameInUse(t *testing.T) {
 		c.Start()
 		code, _ := a.NewInvite(control.CreateInvite{})
 		_, err := c.JoinVia(code, a)
-		meshtest.WantCode(t, err, control.CodeNameTaken)
+		meshtest.WantCode(t, err, problem.CodeNameTaken)
 		c.Halt()
 		c.Name = "nas-c"
 		c.Start()
@@ -250,7 +251,7 @@ func TestJoin_ReportsOwnAddress(t *testing.T) {
 				b.NewInvite(control.CreateInvite{}) // b now accepts connections from non-members
 			}
 			_, err := b.JoinVia(code, b)
-			meshtest.WantCode(f.T, err, control.CodeInviteMismatch)
+			meshtest.WantCode(f.T, err, problem.CodeInviteMismatch)
 			if err == nil || !strings.Contains(err.Error(), "10.0.0.2 is nas-b itself") {
 				f.T.Errorf("with an invite open %v: %v", open, err)
 			}

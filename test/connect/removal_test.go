@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
@@ -73,11 +74,11 @@ func TestRemove_FailsRunOnBothSides(t *testing.T) {
 				if first := min(here.Ended.Sub(cut), there.Ended.Sub(cut)); first > time.Second {
 					t.Errorf("the run ended after %s", first)
 				}
-				a.WantFailure(task, control.CodePeerRemoved, "")
+				a.WantFailure(task, problem.CodePeerRemoved, "")
 				if _, err := a.RunTask(a.Ctx(), control.RunTask{Task: task}); i == 1 {
-					meshtest.WantCode(t, err, control.CodePeerRemoved)
+					meshtest.WantCode(t, err, problem.CodePeerRemoved)
 				}
-				if there.Code != control.CodePeerRemoved {
+				if there.Code != problem.CodePeerRemoved {
 					t.Errorf("the target recorded %s: %s", there.Code, runs.ReasonOf(there))
 				}
 				if got := len(b.Committed(a, "photos")); got != 0 {
@@ -168,7 +169,7 @@ func TestRemove_RejoinRequiresNewKey(t *testing.T) {
 		for _, m := range rest {
 			code, _ := m.NewInvite(control.CreateInvite{})
 			_, err := gone.JoinVia(code, m)
-			meshtest.WantCode(t, err, control.CodePeerRemoved)
+			meshtest.WantCode(t, err, problem.CodePeerRemoved)
 			if err != nil && !strings.Contains(err.Error(), "removed from the mesh by nas-a on 2000-01-01") {
 				t.Errorf("error is %v", err)
 			}
@@ -211,7 +212,7 @@ func TestRemove_KeepsAdmittedMembersByDefault(t *testing.T) {
 		}
 		f.WantSeen(10*time.Second, control.Online, rest, rest)
 		_, err := a.RemoveAppliance(a.Ctx(), control.RemoveAppliance{Appliance: "nas-c", Also: []string{"nas-e"}})
-		meshtest.WantCode(t, err, control.CodeNotAdmitted)
+		meshtest.WantCode(t, err, problem.CodeNotAdmitted)
 	})
 }
 
@@ -273,7 +274,7 @@ func TestKeepAppliance_ReplicationContinues(t *testing.T) {
 		f.WantMembers(removalTimeout, f.Except(c), f.Except(c)...)
 		c.Write("photos", map[string]string{"one": "changed"})
 		time.Sleep(2 * time.Minute)
-		c.WantFailure(task, control.CodePeerRemoved, "")
+		c.WantFailure(task, problem.CodePeerRemoved, "")
 		b.Keep(c)
 		f.WantMembers(0, []*meshtest.Member{b}, f.Nodes...)
 		time.Sleep(2 * time.Minute)
@@ -302,6 +303,6 @@ func TestRemove_RejectsAmbiguousName(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		a.Keep(old)
 		_, err := a.RemoveAppliance(a.Ctx(), control.RemoveAppliance{Appliance: "nas-c"})
-		meshtest.WantCode(t, err, control.CodeAmbiguous)
+		meshtest.WantCode(t, err, problem.CodeAmbiguous)
 	})
 }

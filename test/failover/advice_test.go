@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -67,8 +68,8 @@ func TestRecover_AdoptsTheDiskForAFailback(t *testing.T) {
 		b.Succeeds(b.TryFailover(a))
 		b.Write("photos/raw", map[string]string{"two": "away"})
 		b.HandOverAll(a)
-		meshtest.WantError(a.T, a.TryFailback(b).Error, control.CodePoolAbsent, "sudo btrmesh recover")
-		meshtest.WantError(a.T, a.TryRecover(control.RecoveryScope{}).Error, control.CodeRestoreIncomplete, "recover --yes")
+		meshtest.WantError(a.T, a.TryFailback(b).Error, problem.CodePoolAbsent, "sudo btrmesh recover")
+		meshtest.WantError(a.T, a.TryRecover(control.RecoveryScope{}).Error, problem.CodeRestoreIncomplete, "recover --yes")
 		a.MustRecover(control.RecoveryScope{Adopt: true})
 		a.WantNoShare("photos")
 		a.Succeeds(a.TryFailback(b))
@@ -108,7 +109,7 @@ func TestSync_OnANewDiskLeadsToTheRecovery(t *testing.T) {
 			last = progress
 			return nil
 		}))
-		meshtest.WantError(a.T, last.Error, control.CodeSyncIncomplete, "sudo btrmesh recover")
+		meshtest.WantError(a.T, last.Error, problem.CodeSyncIncomplete, "sudo btrmesh recover")
 		b.WantMention("on nas-a: btrmesh status")
 	})
 }
@@ -142,7 +143,7 @@ func TestFailback_TellsNamesakesApart(t *testing.T) {
 
 				const hint = "on nas-b: sudo btrmesh handover tank:photos --to nas-a"
 				a.WantMention(hint)
-				meshtest.WantError(a.T, tryFailback(a, b, name).Error, control.CodeNotHandedOver, hint)
+				meshtest.WantError(a.T, tryFailback(a, b, name).Error, problem.CodeNotHandedOver, hint)
 				if next := handOver(b, a, "tank:photos").Next; !slices.Contains(next, "next, on nas-a: sudo btrmesh failback tank:photos --from nas-b") {
 					a.T.Errorf("the handover advises %q", next)
 				}
@@ -179,7 +180,7 @@ func TestSync_OnTheOldSourceNamesTheFailover(t *testing.T) {
 				return nil
 			})
 			if err != nil {
-				last.Error = control.AsError(err)
+				last.Error = problem.AsError(err)
 			}
 			for _, want := range []string{"nas-b has taken the share over in a failover", "handover docs photos --to nas-a", "--undo", "--for-good"} {
 				if last.Error == nil || !strings.Contains(last.Error.Text(), want) {

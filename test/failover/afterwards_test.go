@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -29,14 +30,14 @@ func TestFailback_StaysCompleteAfterTheShareIsDeleted(t *testing.T) {
 		a.Cluster.Advance(settling)
 		a.WantCondition("share.handed_over", false)
 		b.WantCondition("share.handed_over", false)
-		meshtest.WantError(a.T, tryFailback(a, b, "docs").Error, control.CodeReplicaNotFound, "outdated")
+		meshtest.WantError(a.T, tryFailback(a, b, "docs").Error, problem.CodeReplicaNotFound, "outdated")
 		a.Succeeds(a.TryFailback(b))
 		a.WantNoShare("docs")
 
 		a.RollBack("docs", newest)
 		a.WantSynced()
 		handOver(a, b, "docs")
-		meshtest.WantError(a.T, tryFailback(a, b, "docs").Error, control.CodeReplicaNotFound, "outdated")
+		meshtest.WantError(a.T, tryFailback(a, b, "docs").Error, problem.CodeReplicaNotFound, "outdated")
 		a.WantFile("docs", "later", "work")
 		b.Succeeds(b.TryFailover(a))
 		b.WantFile("docs", "later", "work")
@@ -93,7 +94,7 @@ func TestPromote_LeadsToTheFailoverIfAnOldStandInHasTheName(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		moveAndReturn(a, b)
 		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "docs@nas-a"})
-		meshtest.WantError(b.T, err, control.CodeShareExists, "sudo btrmesh failover docs --from nas-a")
+		meshtest.WantError(b.T, err, problem.CodeShareExists, "sudo btrmesh failover docs --from nas-a")
 	})
 }
 

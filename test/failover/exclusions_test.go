@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -83,7 +84,7 @@ func TestExclusions_RestoreNamesThePartOfAnUnreachablePlace(t *testing.T) {
 		c.Halt()
 		a.ReplaceDisk()
 		time.Sleep(time.Minute)
-		meshtest.WantError(a.T, a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}), control.CodePartMissing, "raw")
+		meshtest.WantError(a.T, a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}), problem.CodePartMissing, "raw")
 	})
 }
 

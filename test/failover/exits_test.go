@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -54,7 +55,7 @@ func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
 	for name, isGranted := range map[string]bool{"with a grant": true, "without a grant": false} {
 		t.Run(name, func(t *testing.T) {
 			withFailover(t, func(a, b, _ *meshtest.Member) {
-				b.WantRefusal(b.TryUndoFailover(a), control.CodePeerUnreachable)
+				b.WantRefusal(b.TryUndoFailover(a), problem.CodePeerUnreachable)
 				a.Start()
 				if isGranted {
 					a.Grant(b)
@@ -246,7 +247,7 @@ func TestFailback_WaitsForASlowStandInOnAFreshPool(t *testing.T) {
 		b.Replace(a.Name, successor)
 		b.HandOverAll(successor)
 		b.SwitchService(false)
-		successor.WantRefusal(successor.TryFailback(b), control.CodeNotHandedOver)
+		successor.WantRefusal(successor.TryFailback(b), problem.CodeNotHandedOver)
 		successor.Restart()
 		b.SwitchService(true)
 		a.Cluster.Advance(settling)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
@@ -47,7 +47,7 @@ func TestFailback_LeavesAnExcludedSubvolumeAlone(t *testing.T) {
 
 	lab.StandIn(a, b, "echo second | tee photos/new photos/raw/new")
 	_, diag, code := a.Run("failback", "photos", "--from", "nas-b", "--yes")
-	if code != control.ExitFailure || !strings.Contains(diag, "sudo btrmesh failback photos --from nas-b --allow-missing") {
+	if code != problem.ExitFailure || !strings.Contains(diag, "sudo btrmesh failback photos --from nas-b --allow-missing") {
 		t.Fatalf("the failback exits with %d, want a failure with a hint:\n%s", code, diag)
 	}
 	a.Must("failback", "photos", "--from", "nas-b", "--yes", "--allow-missing")

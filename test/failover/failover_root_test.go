@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -34,7 +35,7 @@ func TestFailover_FailsBackIncrementally(t *testing.T) {
 	lab.Fill(t, live, "new", changed)
 
 	a.Start()
-	a.Refuses(control.ExitTransfer, "photos@nas-a was promoted on nas-b", "task", "run", "photos-nas-b", "--wait")
+	a.Refuses(problem.ExitTransfer, "photos@nas-a was promoted on nas-b", "task", "run", "photos-nas-b", "--wait")
 	output := b.Must("replica", "reverse", "photos@nas-a", "--every", "3600")
 	if !strings.Contains(output, "is on both sides") || !strings.Contains(output, "first run incremental, ~16.0 MiB") {
 		t.Errorf("replica reverse printed %s, want an incremental plan", output)
@@ -129,7 +130,7 @@ func TestPromote_RepeatedCommandAddsTheReverseTasks(t *testing.T) {
 		t.Fatalf("without a grant, the command exits with %d and prints %q; want it to fail after the promotion", code, out)
 	}
 	a.Must("pool", "allow", "tank", "nas-b")
-	b.Refuses(control.ExitConflict, "already promoted", append(promote, "--as", "other")...)
+	b.Refuses(problem.ExitConflict, "already promoted", append(promote, "--as", "other")...)
 	b.Must(promote...)
 
 	b.Stamp("moved", lab.Tree...)

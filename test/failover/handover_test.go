@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/btrfstest"
@@ -50,9 +51,9 @@ func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 			t.Errorf("the task is %+v", shown)
 		}
 		_, err := a.RunTask(a.Ctx(), control.RunTask{Task: task})
-		meshtest.WantCode(t, err, control.CodeShareHandedOver)
+		meshtest.WantCode(t, err, problem.CodeShareHandedOver)
 		_, err = a.EnableTask(a.Ctx(), control.TaskRequest{Task: task})
-		meshtest.WantCode(t, err, control.CodeShareHandedOver)
+		meshtest.WantCode(t, err, problem.CodeShareHandedOver)
 
 		if _, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task}); err != nil {
 			t.Fatal(err)
@@ -61,7 +62,7 @@ func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 		a.Trigger(task, false)
 		b.WantReplicaOf(a, "photos")
 		_, err = a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
-		meshtest.WantCode(t, err, control.CodeNotHandedOver)
+		meshtest.WantCode(t, err, problem.CodeNotHandedOver)
 	})
 }
 
@@ -149,9 +150,9 @@ func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
 		relay := b.Add("photos@nas-a", c, 60)
 		a.MustHandOver(first)
 		_, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: second})
-		meshtest.WantCode(f.T, err, control.CodeShareHandedOver)
+		meshtest.WantCode(f.T, err, problem.CodeShareHandedOver)
 		_, err = b.HandOver(b.Ctx(), control.TaskRequest{Task: relay})
-		meshtest.WantCode(f.T, err, control.CodeUsage)
+		meshtest.WantCode(f.T, err, problem.CodeUsage)
 	})
 }
 
@@ -166,7 +167,7 @@ func TestHandover_FailsWhileItsDiskIsUnplugged(t *testing.T) {
 		ctx, cancel := context.WithTimeout(a.Ctx(), time.Minute)
 		defer cancel()
 		_, err := a.HandOver(ctx, control.TaskRequest{Task: tasks[i].Name})
-		meshtest.WantError(a.T, err, control.CodeSyncIncomplete, "cannot run")
+		meshtest.WantError(a.T, err, problem.CodeSyncIncomplete, "cannot run")
 		a.Write("photos", map[string]string{"still": "writable"})
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/btrfstest"
@@ -140,9 +141,9 @@ func TestHandover_RefusesAHandedOverPartThatTheTargetHasLost(t *testing.T) {
 		b.ReplaceDisk()
 		var last control.ShareOperation
 		a.Check(a.HandOverShares(a.Ctx(), control.HandOverShares{All: true, To: b.Name}, meshtest.LastOf(&last)))
-		a.WantRefusal(last, control.CodeShareHandedOver)
+		a.WantRefusal(last, problem.CodeShareHandedOver)
 		_, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"})
-		meshtest.WantCode(a.T, err, control.CodeShareHandedOver)
+		meshtest.WantCode(a.T, err, problem.CodeShareHandedOver)
 		a.WantWritable(true, "photos")
 
 		_, err = a.TakeBack(a.Ctx(), control.TaskRequest{Task: "photos-raw-nas-b"})

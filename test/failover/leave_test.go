@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -35,7 +36,7 @@ func TestLeave_KeepsUnsentWorkAndEndsTheWarnings(t *testing.T) {
 					a.T.Fatalf("the command gave %+v, and its repetition %+v", left, again)
 				}
 				wantProtected(b, a)
-				b.WantRefusal(b.TryUndoFailover(a), control.CodeShareNotFound)
+				b.WantRefusal(b.TryUndoFailover(a), problem.CodeShareNotFound)
 
 				a.DeleteShares("photos/raw", "photos")
 				wantProtected(b, a)
@@ -51,7 +52,7 @@ func TestLeave_AllowsALaterFailback(t *testing.T) {
 	withFailover(t, func(a, b, _ *meshtest.Member) {
 		a.Start()
 		a.Cluster.Advance(settling)
-		a.WantRefusal(tryLeave(a, b, false), control.CodeReplicaNotFound)
+		a.WantRefusal(tryLeave(a, b, false), problem.CodeReplicaNotFound)
 		a.Grant(b)
 		b.WantSynced()
 		a.Succeeds(tryLeave(a, b, false))
@@ -84,9 +85,9 @@ func TestLeave_RefusesAShareThatWouldBeLiveNowhere(t *testing.T) {
 		a.Start()
 		a.Cluster.Advance(settling)
 		b.HandOverAll(a)
-		a.WantRefusal(tryLeave(a, b, false), control.CodeShareNotFound)
+		a.WantRefusal(tryLeave(a, b, false), problem.CodeShareNotFound)
 		a.Succeeds(a.TryFailback(b))
-		a.WantRefusal(tryLeave(a, b, false), control.CodeShareNotFound)
+		a.WantRefusal(tryLeave(a, b, false), problem.CodeShareNotFound)
 		a.WantWritable(true, "photos", "photos/raw")
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -43,7 +44,7 @@ func TestFailback_PlaceholderNeverReplacesData(t *testing.T) {
 					a.AddWith(control.AddTask{Share: "photos/raw", To: b.Name, TaskSettings: control.TaskSettings{EverySeconds: 300}})
 					time.Sleep(time.Minute)
 				case "with files":
-					a.WantRefusal(a.TryFailback(b), control.CodePartMissing)
+					a.WantRefusal(a.TryFailback(b), problem.CodePartMissing)
 					a.WantFile("photos", "one", "good")
 					req.AllowMissing = true
 				}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -33,7 +34,7 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 				t.Errorf("restored: %+v, %v", done, err)
 			}
 			_, err := b.RestoreReplica(b.Ctx(), req)
-			meshtest.WantCode(t, err, control.CodeShareExists)
+			meshtest.WantCode(t, err, problem.CodeShareExists)
 		}
 		for share, want := range map[string]string{"newest": "changed", "older": "1"} {
 			if files, err := b.Fake.Files(share); err != nil || files["one"] != want {
@@ -41,9 +42,9 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 			}
 		}
 		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: "1999", As: "x"})
-		meshtest.WantCode(t, err, control.CodeSnapshotNotFound)
+		meshtest.WantCode(t, err, problem.CodeSnapshotNotFound)
 		_, err = b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60})
-		meshtest.WantCode(t, err, control.CodeNotPromoted)
+		meshtest.WantCode(t, err, problem.CodeNotPromoted)
 		a.Write("photos", map[string]string{"one": "again"})
 		time.Sleep(time.Minute)
 		b.WantReplicaOf(a, "photos")
@@ -72,7 +73,7 @@ func TestFailover_AndFailback(t *testing.T) {
 			t.Fatalf("promoted: %+v, %v", done, err)
 		}
 		_, err = b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
-		meshtest.WantCode(t, err, control.CodeReplicaPromoted)
+		meshtest.WantCode(t, err, problem.CodeReplicaPromoted)
 		if all, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || all[0].State != control.StatePromoted {
 			t.Errorf("the replica is %+v, %v", all, err)
 		}
@@ -81,7 +82,7 @@ func TestFailover_AndFailback(t *testing.T) {
 		a.Start()
 		time.Sleep(3 * time.Minute)
 		a.WantState(task, control.StateRefused, "")
-		a.WantFailure(task, control.CodeReplicaPromoted,
+		a.WantFailure(task, problem.CodeReplicaPromoted,
 			"photos@nas-a was promoted on nas-b on 2000-01-01; runs from nas-a are refused.")
 		back, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60})
 		if err != nil || back.Task.Target != "nas-a" || back.Task.Replica != "photos@nas-b" ||
@@ -142,7 +143,7 @@ func TestFailover_PlannedLosesNothing(t *testing.T) {
 			t.Errorf("promoted files = %v, %v", files, err)
 		}
 		_, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
-		meshtest.WantCode(t, err, control.CodeReplicaPromoted)
+		meshtest.WantCode(t, err, problem.CodeReplicaPromoted)
 		if _, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
 			Replica: "photos@nas-a", EverySeconds: 60,
 		}); err != nil {
@@ -281,7 +282,7 @@ func TestReverseReplica_AmbiguousShareName(t *testing.T) {
 			}
 		}
 		_, _, err := b.FindShare(b.Ctx(), "tank:photos")
-		meshtest.WantCode(t, err, control.CodeAmbiguous)
+		meshtest.WantCode(t, err, problem.CodeAmbiguous)
 		for _, share := range []string{"photos", "tank:photos"} {
 			back, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
 				Replica: share + "@nas-a", EverySeconds: 60, Pool: "tank",

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/meshtest"
@@ -84,9 +85,9 @@ func (r reversal) repeat() {
 	m := r.holder
 	m.T.Helper()
 	wasComplete := r.hasAdded(len(meshtest.TreeShares))
-	meshtest.WantError(m.T, r.run(m.Ctx()), control.CodeReplicaPromoted, "replica reverse "+r.replica())
+	meshtest.WantError(m.T, r.run(m.Ctx()), problem.CodeReplicaPromoted, "replica reverse "+r.replica())
 	err := r.reverse(m.Ctx())
-	if wasComplete && err != nil && control.AsError(err).Code == control.CodeTaskExists {
+	if wasComplete && err != nil && problem.AsError(err).Code == problem.CodeTaskExists {
 		return
 	}
 	m.Check(err)

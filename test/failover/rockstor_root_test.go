@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/distro"
@@ -225,10 +226,10 @@ func TestRockstor_RefusesGivenNames(t *testing.T) {
 		name, free string
 		exit       int
 	}{
-		{"docs", "docs-2", control.ExitConflict},
-		{"home", "home-2", control.ExitConflict},
-		{"tank", "tank-2", control.ExitConflict},
-		{"My Photos", "My-Photos", control.ExitUsage},
+		{"docs", "docs-2", problem.ExitConflict},
+		{"home", "home-2", problem.ExitConflict},
+		{"tank", "tank-2", problem.ExitConflict},
+		{"My Photos", "My-Photos", problem.ExitUsage},
 	} {
 		hint := "--as " + c.free
 		a.Refuses(c.exit, hint, "task", "restore", "photos", "--as", c.name, "--dry-run")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
@@ -54,7 +55,7 @@ func TestFailover_GivesUpOnASearchThatKeepsFailing(t *testing.T) {
 		busy := &btrfs.InUseError{By: []string{"postgres (812)"}}
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSearchOpenFiles, Pause: 20 * time.Second, Every: true, Err: busy})
 		a.MustHandOver("photos-nas-b")
-		b.WantRefusal(b.TryFailover(a), control.CodeNotHandedOver)
+		b.WantRefusal(b.TryFailover(a), problem.CodeNotHandedOver)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/btrfstest"
@@ -32,7 +33,7 @@ func TestFailback_TakesTwoCommandsAndEndsHealthy(t *testing.T) {
 					a.Start()
 					time.Sleep(pause)
 
-					a.WantRefusal(a.TryFailback(b), control.CodeNotHandedOver)
+					a.WantRefusal(a.TryFailback(b), problem.CodeNotHandedOver)
 					b.HandOverAll(a)
 					time.Sleep(pause)
 					photos := a.Succeeds(a.TryFailback(b)).Shares[1]
@@ -151,7 +152,7 @@ func TestFailback_ResumesAfterACrash(t *testing.T) {
 		b.Write("photos/raw", map[string]string{"two": "away"})
 		b.HandOverAll(a)
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Nth: 2, Late: true, Err: syscall.EIO})
-		a.WantRefusal(a.TryFailback(b), control.CodeRestoreIncomplete)
+		a.WantRefusal(a.TryFailback(b), problem.CodeRestoreIncomplete)
 		a.Cluster.Advance(6 * time.Minute)
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "good")
 		if state := a.ProtectionOf("photos").State; state == "safe" {
@@ -174,7 +175,7 @@ func TestFailback_RepeatedAfterACrashNamesItsPins(t *testing.T) {
 		b.Write("photos", map[string]string{"one": "away"})
 		b.HandOverAll(a)
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Nth: 2, Late: true, Err: syscall.EIO})
-		a.WantRefusal(a.TryFailback(b), control.CodeRestoreIncomplete)
+		a.WantRefusal(a.TryFailback(b), problem.CodeRestoreIncomplete)
 		a.Write("photos", map[string]string{"meanwhile": "work"})
 		a.Crash()
 		a.Start()

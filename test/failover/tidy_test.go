@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/meshtest"
@@ -170,7 +171,7 @@ func TestTidy_WaitsForTheFailbackAfterAnOutage(t *testing.T) {
 			}
 		}
 		_, err := a.Forget(a.Ctx(), control.Forget{Share: "docs@nas-b"})
-		meshtest.WantError(t, err, control.CodeReplicaNeeded, "handed docs over")
+		meshtest.WantError(t, err, problem.CodeReplicaNeeded, "handed docs over")
 		a.Succeeds(a.TryFailback(b))
 		a.WantFile("docs", "later", "work")
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -59,7 +60,7 @@ func TestUndoOfFailback_HintsOnlyASnapshotThatExists(t *testing.T) {
 		b.HandOverAll(a)
 		saved := a.Succeeds(a.TryFailback(b)).Shares[0].Saved
 		undo := control.Rollback{Shares: []string{"docs"}, Undo: true}
-		meshtest.WantError(a.T, a.TryRollback(undo).Error, control.CodeSnapshotNotFound, "btrmesh rollback docs --to "+saved)
+		meshtest.WantError(a.T, a.TryRollback(undo).Error, problem.CodeSnapshotNotFound, "btrmesh rollback docs --to "+saved)
 
 		a.WantSynced()
 		giveUpUnsentWork(a)

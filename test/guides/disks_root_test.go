@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"btrmesh/internal/machine/mkfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -59,7 +60,7 @@ func TestGuide_TwoAppliancesShareAPlainDisk(t *testing.T) {
 	r.A.Must("sync", "--to", usb)
 	r.A.Kill(syscall.SIGKILL)
 	r.Key = key
-	r.C.Refuses(control.ExitNotFound, "several vaults", "recover", "--from", usb, "--key-file", r.KeyFile(), "--yes")
+	r.C.Refuses(problem.ExitNotFound, "several vaults", "recover", "--from", usb, "--key-file", r.KeyFile(), "--yes")
 	r.C.Must("recover", "--from", usb+"/vault", "--key-file", r.KeyFile(), "--yes")
 	wantTree(r, r.C, "photos", "third")
 }
@@ -171,7 +172,7 @@ func TestGuide_ForgetAVisitingDisk(t *testing.T) {
 		out, _, code := r.A.Run("sync", "films")
 		return code == 0 && out != ""
 	})
-	r.A.Refuses(control.ExitConflict, "Unmount it first", "pool", "forget", "usb", "--yes")
+	r.A.Refuses(problem.ExitConflict, "Unmount it first", "pool", "forget", "usb", "--yes")
 	useShelf(r.A, "")
 	unmount(r.A, guest)
 	r.A.Must("pool", "forget", "usb", "--dry-run")
@@ -238,7 +239,7 @@ func TestGuide_GiveUpAWipedDisk(t *testing.T) {
 	if err := os.RemoveAll(usb + "/vault"); err != nil {
 		t.Fatal(err)
 	}
-	r.A.Refuses(control.ExitTransfer, "if it will not return: sudo btrmesh vault remove usb --lost", "sync")
+	r.A.Refuses(problem.ExitTransfer, "if it will not return: sudo btrmesh vault remove usb --lost", "sync")
 	for _, flag := range []string{"--dry-run", "--yes"} {
 		if out := r.A.Must("vault", "remove", "usb", "--lost", flag); !strings.Contains(out, "no other task copies photos") {
 			t.Errorf("with %s, the command does not name the share at risk:\n%s", flag, out)

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -182,7 +183,7 @@ func TestManual_Space(t *testing.T) {
 	lab.MustRun(t, "fallocate", "--length", fmt.Sprint(r.B.SettledFree()-left), filepath.Join(r.B.Pool.Path(), "other-data"))
 	r.B.SettledFree()
 	lab.Fill(t, photos, "video", 48<<20)
-	if _, diag, code := r.A.Run("sync"); code == control.ExitOK {
+	if _, diag, code := r.A.Run("sync"); code == problem.ExitOK {
 		t.Fatalf("the run fits: %s", diag)
 	}
 	r.Follow("maintenance.md", "A full pool")

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
@@ -22,7 +22,7 @@ func TestGuide_LetTheSecondNASSleep(t *testing.T) {
 	r.Follow("maintenance.md", "While it is off")
 	r.Write(r.A, "second")
 	for _, command := range [][]string{{"sync", "--dry-run"}, {"sync"}} {
-		r.A.Refuses(control.Errorf(control.CodeSyncIncomplete, "").Exit, "switch nas-b on", command...)
+		r.A.Refuses(problem.Errorf(problem.CodeSyncIncomplete, "").Exit, "switch nas-b on", command...)
 	}
 	r.A.Must("status", "--check")
 	r.B.Start()

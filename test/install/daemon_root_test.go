@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/daemon"
 	"btrmesh/test/support/lab"
 )
@@ -167,7 +167,7 @@ func TestDaemon_RejectsSecondInstance(t *testing.T) {
 	code, log := first.runToEnd(t, "--socket", filepath.Join(first.Dir, "second.sock"))
 	pid := strconv.Itoa(first.process.PID())
 	want := "btrmesh: error: another btrmesh daemon uses " + first.StateDir() + " (pid " + pid + ").\n"
-	if code != control.ExitConflict || !strings.HasSuffix(log, want) {
+	if code != problem.ExitConflict || !strings.HasSuffix(log, want) {
 		t.Errorf("exit is %d, log is\n%s", code, log)
 	}
 }
@@ -189,7 +189,7 @@ func TestDaemon_ReportsPortInUse(t *testing.T) {
 	n := newService(t)
 	n.Listen = held.LocalAddr().String()
 	want := "error: udp " + text + " is in use. Set port in /etc/btrmesh/config.toml.\n"
-	if code, log := n.runToEnd(t); code != control.ExitFailure || !strings.Contains(log, want) {
+	if code, log := n.runToEnd(t); code != problem.ExitFailure || !strings.Contains(log, want) {
 		t.Errorf("exit is %d, log is\n%s", code, log)
 	}
 }
@@ -197,7 +197,7 @@ func TestDaemon_ReportsPortInUse(t *testing.T) {
 func TestDaemon_RejectsLoosePermissions(t *testing.T) {
 	n := newService(t)
 	must(t, os.Mkdir(n.StateDir(), 0o755))
-	if code, log := n.runToEnd(t); code != control.ExitConflict || !strings.Contains(log, "hint: sudo chmod 0700 ") {
+	if code, log := n.runToEnd(t); code != problem.ExitConflict || !strings.Contains(log, "hint: sudo chmod 0700 ") {
 		t.Errorf("exit is %d, log is\n%s", code, log)
 	}
 }

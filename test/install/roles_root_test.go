@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
@@ -44,9 +44,9 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 		t.Fatal(err)
 	}
 	for gid, want := range map[uint32][3]int{
-		0:       {control.ExitOK, control.ExitOK, control.ExitOK},
-		admins:  {control.ExitOK, control.ExitOK, control.ExitNotAllowed},
-		readers: {control.ExitNotAllowed, control.ExitNotAllowed, control.ExitNotAllowed},
+		0:       {problem.ExitOK, problem.ExitOK, problem.ExitOK},
+		admins:  {problem.ExitOK, problem.ExitOK, problem.ExitNotAllowed},
+		readers: {problem.ExitNotAllowed, problem.ExitNotAllowed, problem.ExitNotAllowed},
 	} {
 		restore := func(to string) int { return exitCode(gid, "file", "restore", "photos/file", "--overwrite", "--to", to) }
 		if got := [3]int{exitCode(gid, "file", "ls", "photos"), restore(share), restore(a.Dir)}; got != want {
@@ -60,12 +60,12 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 	lab.MustRun(t, "install", "-d", "-o", fmt.Sprint(admins), filepath.Join(a.Dir, "home"))
 	lab.MustRun(t, "ln", "-s", private, filepath.Join(a.Dir, "home/link"))
 	for dir, want := range map[string]int{
-		filepath.Join(a.Dir, "new"):                      control.ExitNotAllowed,
-		filepath.Join(a.Dir, "home/link"):                control.ExitNotAllowed,
-		filepath.Join(a.Dir, "home/link/new"):            control.ExitNotAllowed,
-		private:                                          control.ExitNotAllowed,
-		filepath.Join(share, "link"):                     control.ExitNotAllowed,
-		filepath.Join(a.Pool.Path(), "guests", "friend"): control.ExitOK,
+		filepath.Join(a.Dir, "new"):                      problem.ExitNotAllowed,
+		filepath.Join(a.Dir, "home/link"):                problem.ExitNotAllowed,
+		filepath.Join(a.Dir, "home/link/new"):            problem.ExitNotAllowed,
+		private:                                          problem.ExitNotAllowed,
+		filepath.Join(share, "link"):                     problem.ExitNotAllowed,
+		filepath.Join(a.Pool.Path(), "guests", "friend"): problem.ExitOK,
 	} {
 		if got := exitCode(admins, "vault", "host", dir, "--quota", "1G"); got != want {
 			t.Errorf("hosting in %s as an administrator exits with %d, want %d", dir, got, want)
@@ -77,9 +77,9 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 	a.Must("vault", "host", private, "--quota", "1G")
 
 	for gid, want := range map[uint32][2]int{
-		admins:    {control.ExitOK, control.ExitOK},
-		readers:   {control.ExitOK, control.ExitNotAllowed},
-		strangers: {control.ExitNotAllowed, control.ExitNotAllowed},
+		admins:    {problem.ExitOK, problem.ExitOK},
+		readers:   {problem.ExitOK, problem.ExitNotAllowed},
+		strangers: {problem.ExitNotAllowed, problem.ExitNotAllowed},
 	} {
 		if got := [2]int{exitCode(gid, "status"), exitCode(gid, "service", "on")}; got != want {
 			t.Errorf("group %d: reading and changing exit with %v, want %v", gid, got, want)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
@@ -33,7 +33,7 @@ func TestService_HandoverWaitsForWriter(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.Eventually(lab.Patience, "the handover reports the writer", func() bool {
-		return strings.Contains(a.Must("task", "history", task, "--json"), control.CodeShareInUse)
+		return strings.Contains(a.Must("task", "history", task, "--json"), problem.CodeShareInUse)
 	})
 	_, err = file.WriteString("last write")
 	if err := errors.Join(err, file.Close()); err != nil {

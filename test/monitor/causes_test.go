@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -217,7 +218,7 @@ func TestSnooze_HoldsAlertsUntilItEnds(t *testing.T) {
 		m.B.Halt()
 		m.A.LoseDatabase()
 		m.WantAlerts(28 * time.Minute)
-		if st := m.A.Overview(); st.Exit() == control.ExitOK || st.Causes[0].SnoozedUntil.IsZero() || !hasCause(m.A, "alert.snoozed") {
+		if st := m.A.Overview(); st.Exit() == problem.ExitOK || st.Causes[0].SnoozedUntil.IsZero() || !hasCause(m.A, "alert.snoozed") {
 			m.T.Errorf("during the snooze: %+v, %+v", st.Verdict, st.Causes)
 		}
 		m.WantAlerts(4*time.Minute, "nas-a critical appliance.offline")
@@ -272,7 +273,7 @@ func TestAlertChannels_AreManagedWithoutShowingSecrets(t *testing.T) {
 		page.Does("/alerts", "remove-channel", url.Values{"channel": {"webhook-1"}})
 		checks, err := a.Doctor(a.Ctx(), control.DoctorRequest{Only: "alerts"})
 		a.Check(err)
-		if !hasCause(a, "alert.no_channel") || a.Overview().Exit() != control.ExitOK ||
+		if !hasCause(a, "alert.no_channel") || a.Overview().Exit() != problem.ExitOK ||
 			len(checks) != 1 || checks[0].Result != control.CheckOK || checks[0].Fixes[0] != "sudo btrmesh alert add ntfy" {
 			m.T.Errorf("without a channel: %+v, %+v", a.Overview().Causes, checks)
 		}

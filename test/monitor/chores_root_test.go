@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/chores"
@@ -223,7 +224,7 @@ func TestAttack_WithoutEvidenceReachesTheCount(t *testing.T) {
 			t.Errorf("%s: no alarm counts all %d files: %+v", attack.Name, smallAttack, warning.Alarms)
 		}
 	}
-	if stdout, _, exit := g.Run("status", "--check"); exit != control.ExitDegraded {
+	if stdout, _, exit := g.Run("status", "--check"); exit != problem.ExitDegraded {
 		t.Errorf("status --check exits with %d:\n%s", exit, stdout)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/meshtest"
@@ -15,7 +16,7 @@ func TestDamage_FailsAQuickVerification(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
 		b.DamageReplica("one")
 		end := b.Verify(control.VerifyReplica{})
-		if end.Error == nil || end.Error.Code != control.CodeReplicaDamaged || !slices.Contains(end.Error.Facts, "one") {
+		if end.Error == nil || end.Error.Code != problem.CodeReplicaDamaged || !slices.Contains(end.Error.Facts, "one") {
 			f.T.Errorf("the verification ended with %+v", end.Error)
 		}
 	})
@@ -105,7 +106,7 @@ func TestDamage_HidesFileNamesFromReadOnlyClients(t *testing.T) {
 		b.DamageReplica("secret-name")
 		for role, wantName := range map[control.Access]bool{control.Read: false, control.Change: true} {
 			answer := b.Request(role, "POST", "/v1/replicas/photos@nas-a/verify", "{}").Body.String()
-			if !strings.Contains(answer, control.CodeReplicaDamaged) || strings.Contains(answer, "secret-name") != wantName {
+			if !strings.Contains(answer, problem.CodeReplicaDamaged) || strings.Contains(answer, "secret-name") != wantName {
 				f.T.Errorf("role %v gets %s", role, answer)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -106,7 +107,7 @@ func TestGuard_GrantSetsThreshold(t *testing.T) {
 			_, err := b.AllowPool(b.Ctx(), req)
 			return err
 		}
-		meshtest.WantCode(b.T, allow(control.AllowPool{GuardPercent: 101}), control.CodeUsage)
+		meshtest.WantCode(b.T, allow(control.AllowPool{GuardPercent: 101}), problem.CodeUsage)
 		b.Check(allow(control.AllowPool{Clear: []control.GrantLimit{control.GrantGuard}}))
 		a.Rewrite(0, 100, "still good")
 		b.WantKeptBy("docs@nas-a", "nas-b: base, last")

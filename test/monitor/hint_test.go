@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -77,8 +78,8 @@ func TestHints_OfferToKeepARemovedTargetFirst(t *testing.T) {
 		c.Remove(b)
 		time.Sleep(time.Minute)
 		_, err := a.RunTask(a.Ctx(), control.RunTask{Task: task})
-		meshtest.WantCode(t, err, control.CodePeerRemoved)
-		if hints := control.AsError(err).Hints; !strings.HasSuffix(hints[0], "sudo btrmesh appliance keep nas-b") {
+		meshtest.WantCode(t, err, problem.CodePeerRemoved)
+		if hints := problem.AsError(err).Hints; !strings.HasSuffix(hints[0], "sudo btrmesh appliance keep nas-b") {
 			t.Errorf("hints are %q", hints)
 		}
 	})
@@ -90,8 +91,8 @@ func TestHints_UseNamesThatAreFree(t *testing.T) {
 			b.NewShare(name, nil)
 		}
 		_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "docs@nas-a", As: "docs"})
-		meshtest.WantCode(t, err, control.CodeShareExists)
-		text := control.AsError(err).Text()
+		meshtest.WantCode(t, err, problem.CodeShareExists)
+		text := problem.AsError(err).Text()
 		if !strings.Contains(text, "mv -T /fake/tank/docs /fake/tank/docs.old-2\n") || !strings.Contains(text, "--as docs-3\n") {
 			t.Errorf("the error is:\n%s", text)
 		}
@@ -110,7 +111,7 @@ func TestHints_NameFromDiskForAnotherAppliancesReadOnlyDisk(t *testing.T) {
 		_, adoptErr := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 		_, restoreErr := a.RestoreReplica(a.Ctx(), control.RestoreReplica{Replica: "docs@nas-b", As: "docs"})
 		for _, err := range []error{adoptErr, restoreErr} {
-			if err == nil || !slices.Contains(control.AsError(err).Hints, list) {
+			if err == nil || !slices.Contains(problem.AsError(err).Hints, list) {
 				t.Errorf("error %+v lacks the hint %q", err, list)
 			}
 		}
@@ -126,7 +127,7 @@ func TestShares_ExplainAPoolThatIsOneSubvolume(t *testing.T) {
 		a.Halt()
 		a.Volume.Partial = true
 		a.Start()
-		ctx, silences := control.WithSilences(a.Ctx())
+		ctx, silences := problem.WithSilences(a.Ctx())
 		_, err := a.Shares(ctx, control.Where{})
 		a.Check(err)
 		if got := silences(); len(got) != 1 || !strings.Contains(got[0].Reason, "mount -o subvolid=5") {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -49,7 +50,7 @@ func TestProtection_DamagedReplica(t *testing.T) {
 		b.Verify(control.VerifyReplica{Deep: true})
 		meshtest.WantProtection("no_copy", a, b)
 		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
-		meshtest.WantError(f.T, err, control.CodeSnapshotDamaged, "damaged: one", "--skip-damaged")
+		meshtest.WantError(f.T, err, problem.CodeSnapshotDamaged, "damaged: one", "--skip-damaged")
 	})
 }
 
@@ -179,8 +180,8 @@ func TestReplica_SameNameInTwoPools(t *testing.T) {
 		a.Write("photos", map[string]string{"one": "newer"})
 		a.AddToSecondPool(b)
 		_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "x"})
-		meshtest.WantCode(f.T, err, control.CodeAmbiguous)
-		if choices := control.AsError(err).Facts; !slices.Equal(choices, []string{"photos@nas-a:tank", "photos@nas-a:usb"}) {
+		meshtest.WantCode(f.T, err, problem.CodeAmbiguous)
+		if choices := problem.AsError(err).Facts; !slices.Equal(choices, []string{"photos@nas-a:tank", "photos@nas-a:usb"}) {
 			f.T.Errorf("the choices are %q", choices)
 		}
 		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a:tank", As: "x"})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
@@ -99,7 +100,7 @@ func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 				t.Errorf("problems, newest first: %q, want %q", got, c.problems)
 			}
 			restore := []string{"replica", "restore", "photos@nas-a", "--snapshot", older, "--as", "x", "--allow-missing"}
-			f.B.Refuses(control.ExitFailure, "damaged: "+c.named+"\n  damaged: tool", restore...)
+			f.B.Refuses(problem.ExitFailure, "damaged: "+c.named+"\n  damaged: tool", restore...)
 		})
 	}
 }
@@ -154,7 +155,7 @@ func TestRelease_SourceIsGuardedAndRepairsAfterUpgrade(t *testing.T) {
 	f.B.AwaitWarning("guard.mass_change")
 
 	f.CorruptReplica("file", 0)
-	f.B.Refuses(control.ExitConflict, "too old to repair", "replica", "repair", "photos@nas-a")
+	f.B.Refuses(problem.ExitConflict, "too old to repair", "replica", "repair", "photos@nas-a")
 	f.A.Upgrade()
 	f.Commit(`touch note`)
 	pasteLast(f.B, f.B.AwaitWarning("replica.damaged").Hints[0])

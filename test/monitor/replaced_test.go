@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -214,14 +215,14 @@ func TestStatus_WarnsOfAStrandedPartUntilTheOwnerDecides(t *testing.T) {
 				rollBackPhotosByHand(a)
 				settle()
 				settle()
-				if !a.Alerted(code) || a.Overview().Exit() == control.ExitOK {
+				if !a.Alerted(code) || a.Overview().Exit() == problem.ExitOK {
 					a.T.Error("the owner is not warned")
 				}
 				wantCause(a, "no longer copied", "to move it back: sudo mv -T /fake/tank/photos.OLD/raw /fake/tank/photos/raw",
 					"sudo btrmesh notice dismiss share.part_stranded tank:photos.OLD/raw  # to do without it")
 				decide(a)
 				settle()
-				if st := a.Overview(); st.Exit() != control.ExitOK {
+				if st := a.Overview(); st.Exit() != problem.ExitOK {
 					a.T.Errorf("the warnings are %+v", st.Warnings)
 				}
 			})

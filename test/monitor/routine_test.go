@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -95,7 +96,7 @@ func TestRoutine_EvidenceStillRaisesTheAlarm(t *testing.T) {
 		for _, m := range []*meshtest.Member{a, b} {
 			wantWords(t, massChangeOn(m).Text, ransomware)
 			_, err := m.Acknowledge(m.Ctx(), control.Acknowledge{Shares: []string{"scans"}, Routine: true})
-			meshtest.WantError(t, err, control.CodeUsage, "cannot be routine")
+			meshtest.WantError(t, err, problem.CodeUsage, "cannot be routine")
 			wantAlarms(m, 1)
 		}
 	})
@@ -138,10 +139,10 @@ func TestRoutine_RefusesWhatItCannotMeasure(t *testing.T) {
 		} {
 			req.Routine = true
 			_, err := a.Acknowledge(a.Ctx(), req)
-			meshtest.WantError(t, err, control.CodeUsage, words)
+			meshtest.WantError(t, err, problem.CodeUsage, words)
 		}
 		_, err := a.Acknowledge(a.Ctx(), control.Acknowledge{Shares: []string{"scnas"}, Routine: true})
-		meshtest.WantCode(t, err, control.CodeShareNotFound)
+		meshtest.WantCode(t, err, problem.CodeShareNotFound)
 		wantAlarms(a, 1)
 		if routine := routineOn(a, "scans"); routine != nil {
 			t.Errorf("a refused command has stored %+v", routine)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -58,7 +59,7 @@ func TestStatus_FiltersByAppliance(t *testing.T) {
 			t.Errorf("status: %+v, %v", st, err)
 		}
 		_, err = a.Status(a.Ctx(), control.StatusRequest{Appliance: "nas-x"})
-		meshtest.WantCode(t, err, control.CodeApplianceNotFound)
+		meshtest.WantCode(t, err, problem.CodeApplianceNotFound)
 	})
 }
 
@@ -71,14 +72,14 @@ func TestStatus_LateTaskEscalatesToCritical(t *testing.T) {
 		a.UntilIdle(task)
 		a.WantState(task, control.StateLate, "nas-b did not answer")
 		a.WantLate(task, control.Degraded, "nas-b has been offline for ")
-		if got := a.Overview().Exit(); got != control.ExitDegraded {
-			t.Errorf("exit code %d, want %d", got, control.ExitDegraded)
+		if got := a.Overview().Exit(); got != problem.ExitDegraded {
+			t.Errorf("exit code %d, want %d", got, problem.ExitDegraded)
 		}
 		time.Sleep(3 * time.Minute)
 		a.UntilIdle(task)
 		a.WantLate(task, control.Critical, "nas-b has been offline for ")
-		if got := a.Overview().Exit(); got != control.ExitCritical {
-			t.Errorf("exit code %d, want %d", got, control.ExitCritical)
+		if got := a.Overview().Exit(); got != problem.ExitCritical {
+			t.Errorf("exit code %d, want %d", got, problem.ExitCritical)
 		}
 		b.Start()
 		f.Advance(5 * time.Minute)
@@ -150,7 +151,7 @@ func TestFollowRun_ReportsUntilCompletion(t *testing.T) {
 			t.Errorf("progress went back: %+v", told)
 		}
 		err = a.FollowRun(a.Ctx(), control.FollowRun{Task: task, Run: 7}, func(control.Run) error { return nil })
-		meshtest.WantCode(t, err, control.CodeRunNotFound)
+		meshtest.WantCode(t, err, problem.CodeRunNotFound)
 	})
 }
 
@@ -186,8 +187,8 @@ func TestHistory_UnknownReplicaListsAlternatives(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)
 		_, err := b.ReceiveHistory(b.Ctx(), control.HistoryRequest{Replica: "fotos@nas-a"})
-		meshtest.WantCode(f.T, err, control.CodeReplicaNotFound)
-		e, ok := errors.AsType[*control.Error](err)
+		meshtest.WantCode(f.T, err, problem.CodeReplicaNotFound)
+		e, ok := errors.AsType[*problem.Error](err)
 		if !ok || !slices.Contains(e.Hints, "btrmesh receive list") || !strings.Contains(e.Msg, "photos@nas-a") {
 			f.T.Errorf("error is %+v", e)
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -20,7 +21,7 @@ func TestStatus_DamagedCopyCanBeDismissedOnlyWhileItsTaskIsStopped(t *testing.T)
 			}
 			_, err := m.DismissNotice(m.Ctx(), dismiss)
 			m.Check(err)
-			if st := m.Overview(); st.Exit() != control.ExitOK {
+			if st := m.Overview(); st.Exit() != problem.ExitOK {
 				m.T.Errorf("the warnings of %s are %+v", m.Name, st.Warnings)
 			}
 		}
@@ -33,7 +34,7 @@ func TestStatus_DamagedCopyCanBeDismissedOnlyWhileItsTaskIsStopped(t *testing.T)
 			b.T.Errorf("the warnings are %+v, want a critical one", got)
 		}
 		_, err = b.DismissNotice(b.Ctx(), dismiss)
-		meshtest.WantCode(b.T, err, control.CodeUsage)
+		meshtest.WantCode(b.T, err, problem.CodeUsage)
 	})
 }
 

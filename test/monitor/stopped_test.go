@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/meshtest"
@@ -32,7 +33,7 @@ func TestStopped_NameOfAShareLeadsToItsArchivedTasks(t *testing.T) {
 		a.NewShare("docs-2026", map[string]string{"letter": "good"}) // the name of its task starts with "docs"
 		a.MustProtect(control.SetPolicy{Exclude: []string{"docs"}})
 		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: "docs", Release: true})
-		meshtest.WantError(a.T, err, control.CodeTaskNotFound, "archived", "docs-nas-b")
+		meshtest.WantError(a.T, err, problem.CodeTaskNotFound, "archived", "docs-nas-b")
 		a.WantTasks("docs-2026-nas-b photos-nas-b photos-raw-nas-b")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
 	"btrmesh/test/support/meshtest"
@@ -37,7 +38,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		}
 		b.Volume.CorruptReads(meshtest.Overwrite("dir/deep/three"))
 		o := b.Verify(control.VerifyReplica{Deep: true})
-		if o.Error == nil || o.Error.Code != control.CodeReplicaDamaged ||
+		if o.Error == nil || o.Error.Code != problem.CodeReplicaDamaged ||
 			!slices.Equal(o.Error.Facts, []string{"dir/deep/three: content"}) {
 			t.Fatalf("compared with another file: %+v %v", o, o.Error)
 		}
@@ -70,7 +71,7 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.Fake.Tamper(b.Committed(a, "photos")[0].Snapshot)
 		if o := b.Verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
-			o.Error.Code != control.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0], "--full") {
+			o.Error.Code != problem.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0], "--full") {
 			t.Errorf("newest snapshot modified: got %+v %v", o, o.Error)
 		}
 		a.Write("photos", map[string]string{"two": "changed"})
@@ -142,7 +143,7 @@ func TestVerify_Cancel(t *testing.T) {
 			b.Verify(control.VerifyReplica{Cancel: true})
 		})
 		if o := b.Verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
-			o.Error.Code != control.CodeRunCancelled || o.EndedAt.Sub(o.StartedAt) > 11*time.Second {
+			o.Error.Code != problem.CodeRunCancelled || o.EndedAt.Sub(o.StartedAt) > 11*time.Second {
 			f.T.Errorf("verification = %+v, %v; want prompt cancellation", o, o.Error)
 		}
 		time.Sleep(2 * time.Minute)

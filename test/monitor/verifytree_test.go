@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -41,10 +42,10 @@ func TestVerifyTree_NamesDamagedPart(t *testing.T) {
 			meshtest.WithTree(t, byPolicy, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
 				const part = "photos/raw/2026@nas-a"
 				rotPart(b, "/raw/2026")
-				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true}), control.CodeReplicaDamaged, part)
-				b.WantEnd(b.Verify(control.VerifyReplica{}), control.CodeReplicaDamaged, part)
-				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodeReplicaDamaged, part)
-				b.WantEnd(repair(b, control.RepairReplica{Replica: "photos@nas-a"}), control.CodeReplicaDamaged, part)
+				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true}), problem.CodeReplicaDamaged, part)
+				b.WantEnd(b.Verify(control.VerifyReplica{}), problem.CodeReplicaDamaged, part)
+				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodeReplicaDamaged, part)
+				b.WantEnd(repair(b, control.RepairReplica{Replica: "photos@nas-a"}), problem.CodeReplicaDamaged, part)
 			})
 		})
 	}
@@ -54,7 +55,7 @@ func TestVerifyTree_ContinuesAfterDamage(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
 		b.Volume.CorruptReads(meshtest.Overwrite("version"))
 		end := b.Verify(control.VerifyReplica{Deep: true})
-		b.WantEnd(end, control.CodeReplicaDamaged, "photos@nas-a", "photos/raw@nas-a", "photos/raw/2026@nas-a")
+		b.WantEnd(end, problem.CodeReplicaDamaged, "photos@nas-a", "photos/raw@nas-a", "photos/raw/2026@nas-a")
 	})
 }
 
@@ -67,8 +68,8 @@ func TestVerifyTree_NamesMissingPart(t *testing.T) {
 		_, err = b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos/raw/2026@nas-a"})
 		b.Check(err)
 		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy"})
-		meshtest.WantCode(b.T, err, control.CodePartMissing)
-		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodePartMissing, "raw/2026")
+		meshtest.WantCode(b.T, err, problem.CodePartMissing)
+		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodePartMissing, "raw/2026")
 		if end := b.Verify(control.VerifyReplica{}); end.Error != nil || len(end.Verified.Nested) != 1 {
 			b.T.Errorf("the replicas that exist were verified with %+v, %+v", end.Verified, end.Error)
 		}
@@ -112,7 +113,7 @@ func TestVerifyTree_CancelStopsTheCurrentPart(t *testing.T) {
 		a.Volume.CorruptReads(func(string) error { time.Sleep(10 * time.Second); return nil })
 		b.Check(b.VerifyReplica(b.Ctx(), control.VerifyReplica{Replica: "photos@nas-a", Deep: true}, nil))
 		time.Sleep(15 * time.Second)
-		b.WantEnd(b.Verify(control.VerifyReplica{Cancel: true}), control.CodeRunCancelled)
+		b.WantEnd(b.Verify(control.VerifyReplica{Cancel: true}), problem.CodeRunCancelled)
 		if running := b.Operations(); len(running) > 0 {
 			f.T.Errorf("still running: %+v", running)
 		}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -19,7 +19,7 @@ func TestDisk_ReadOnlyWarnsOnceItBlocksACopy(t *testing.T) {
 				a := r.A
 				r.Usb1.Remount(true)
 				time.Sleep(time.Minute)
-				if st := a.Overview(); st.Exit() != control.ExitOK {
+				if st := a.Overview(); st.Exit() != problem.ExitOK {
 					r.T.Errorf("the copies are current, but the warnings are %+v", st.Warnings)
 				}
 				wantNotice(a, "pool.read_only", "remount,rw")
@@ -45,7 +45,7 @@ func TestDisk_ReadOnlyOnAnotherApplianceIsBlocked(t *testing.T) {
 		r.A.Write("photos", map[string]string{"note": "new"})
 		r.Advance(10 * time.Minute)
 		wantDisks(r, "blocked away")
-		if r.A.Overview().Exit() == control.ExitOK {
+		if r.A.Overview().Exit() == problem.ExitOK {
 			r.T.Error("the source has no warning")
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -18,12 +19,12 @@ func TestDeleteReplica_OnlyWhenUnused(t *testing.T) {
 			return err
 		}
 		time.Sleep(5 * time.Second)
-		meshtest.WantCode(t, gone("photos@nas-a"), control.CodeReplicaNeeded)
+		meshtest.WantCode(t, gone("photos@nas-a"), problem.CodeReplicaNeeded)
 		meshtest.DisableTask(a, task)
-		meshtest.WantCode(t, gone("photos"), control.CodeReplicaNotFound) // the full name is required
+		meshtest.WantCode(t, gone("photos"), problem.CodeReplicaNotFound) // the full name is required
 		a.Halt()
 		time.Sleep(time.Minute)
-		meshtest.WantCode(t, gone("photos@nas-a"), control.CodeReplicaNeeded) // the source cannot confirm
+		meshtest.WantCode(t, gone("photos@nas-a"), problem.CodeReplicaNeeded) // the source cannot confirm
 		a.Start()
 		time.Sleep(time.Minute)
 		if err := gone("photos@nas-a"); err != nil {
@@ -56,7 +57,7 @@ func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos@nas-a"})
-		meshtest.WantCode(t, err, control.CodeReplicaNeeded)
+		meshtest.WantCode(t, err, problem.CodeReplicaNeeded)
 		if _, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
 			Replica: "photos@nas-a", EverySeconds: 60,
 		}); err != nil {
@@ -78,7 +79,7 @@ func TestReplicaSnapshots_ReportsAbsentPool(t *testing.T) {
 		b.Volume.Unmount(errors.New("the disk is pulled"))
 		time.Sleep(20 * time.Second)
 		_, err := b.ReplicaSnapshots(b.Ctx(), control.SnapshotsRequest{Replica: "photos@nas-a"})
-		meshtest.WantCode(f.T, err, control.CodePoolAbsent)
+		meshtest.WantCode(f.T, err, problem.CodePoolAbsent)
 		b.Volume.Unmount(nil)
 		time.Sleep(20 * time.Second)
 	})
@@ -101,7 +102,7 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 					_, err := a.DisableTask(a.Ctx(), control.DisableTask{
 						Task: task, Release: true, Dry: control.Dry{DryRun: dry},
 					})
-					meshtest.WantCode(f.T, err, control.CodeUsage)
+					meshtest.WantCode(f.T, err, problem.CodeUsage)
 				}
 				a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
 				a.WantFile("photos", "one", "1")

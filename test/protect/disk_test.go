@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -44,7 +45,7 @@ func protectToDisk(a *meshtest.Member, req control.Protect) control.Protected {
 func wantNoWarning(a *meshtest.Member) control.Status {
 	a.T.Helper()
 	st := a.Overview()
-	if st.Exit() != control.ExitOK {
+	if st.Exit() != problem.ExitOK {
 		a.T.Fatalf("%s; warnings: %+v", st.Verdict.Text, st.Warnings)
 	}
 	return st
@@ -139,7 +140,7 @@ func TestStatus_PointsToAnUnusedVault(t *testing.T) {
 		if st := a.Overview(); !slices.ContainsFunc(st.Warnings, isUnused) {
 			a.T.Errorf("the warnings are %+v", st.Warnings)
 		}
-		if _, err := a.Protect(a.Ctx(), toDisk("clod")); err == nil || control.AsError(err).Hints[0] != hint {
+		if _, err := a.Protect(a.Ctx(), toDisk("clod")); err == nil || problem.AsError(err).Hints[0] != hint {
 			a.T.Errorf("a misspelt target gives %v", err)
 		}
 		short := protectToDisk(a, control.Protect{})
@@ -239,7 +240,7 @@ func TestDisk_WithAnUnconfirmedKeyIsUpToDate(t *testing.T) {
 		_, err := a.Protect(a.Ctx(), toDisk(a.NewPlainDisk().Path))
 		a.Check(err)
 		time.Sleep(2*time.Minute + 7*time.Second)
-		if st := a.Overview(); st.Disks[0].State != control.DiskReady || st.Exit() == control.ExitOK {
+		if st := a.Overview(); st.Disks[0].State != control.DiskReady || st.Exit() == problem.ExitOK {
 			a.T.Errorf("the disk is %s, want it ready and a warning of the key: %+v", st.Disks[0].State, st.Warnings)
 		}
 	})

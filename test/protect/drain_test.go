@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -162,7 +163,7 @@ func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 		a.Fake.HideShare("photos")
 
 		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Release: true})
-		meshtest.WantCode(f.T, err, control.CodeUsage)
+		meshtest.WantCode(f.T, err, problem.CodeUsage)
 		purge, err := a.Purge(a.Ctx(), control.Purge{Dry: control.Dry{DryRun: true}})
 		a.Check(err)
 		if len(purge.Losses) == 0 {

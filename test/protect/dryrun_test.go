@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/test/support/meshtest"
@@ -85,7 +86,7 @@ func TestDryRun_ReportsRefusal(t *testing.T) {
 			Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
 			Dry: control.Dry{DryRun: true},
 		})
-		if err != nil || add.Plan.Refused == nil || add.Plan.Refused.Code != control.CodeNoSpace {
+		if err != nil || add.Plan.Refused == nil || add.Plan.Refused.Code != problem.CodeNoSpace {
 			t.Errorf("add: %+v, %v", add.Plan, err)
 		}
 		b.Fake.Resize(1 << 40)
@@ -105,31 +106,31 @@ func TestAddTask_RejectsInvalidRequests(t *testing.T) {
 			change func(*control.AddTask)
 			code   string
 		}{
-			"too often":           {func(r *control.AddTask) { r.EverySeconds = 59 }, control.CodeFrequencyTooSmall},
-			"too seldom":          {func(r *control.AddTask) { r.EverySeconds = 1 << 40 }, control.CodeUsage},
-			"no such share":       {func(r *control.AddTask) { r.Share = "musik" }, control.CodeShareNotFound},
-			"a directory":         {func(r *control.AddTask) { r.Share = "music/album" }, control.CodeNotASubvolume},
-			"reserved directory":  {func(r *control.AddTask) { r.Share = ".btrmesh" }, control.CodeUsage},
-			"unknown source pool": {func(r *control.AddTask) { r.Share = "tonk:music" }, control.CodeShareNotFound},
-			"no such appliance":   {func(r *control.AddTask) { r.To = "nas-x" }, control.CodeApplianceNotFound},
-			"itself":              {func(r *control.AddTask) { r.To = "nas-a" }, control.CodeSelfTarget},
-			"unknown target pool": {func(r *control.AddTask) { r.Pool = "tonk" }, control.CodePoolNotFound},
-			"invalid retention":   {func(r *control.AddTask) { r.KeepTarget = "for=ever" }, control.CodeUsage},
-			"negative retention":  {func(r *control.AddTask) { r.KeepSource = -1 }, control.CodeUsage},
-			"invalid name":        {func(r *control.AddTask) { r.Name = "my task" }, control.CodeBadName},
-			"name in use":         {func(r *control.AddTask) { r.Name = "photos-nas-b" }, control.CodeTaskExists},
-			"duplicate task":      {func(r *control.AddTask) { r.Share = "photos" }, control.CodeTaskExists},
+			"too often":           {func(r *control.AddTask) { r.EverySeconds = 59 }, problem.CodeFrequencyTooSmall},
+			"too seldom":          {func(r *control.AddTask) { r.EverySeconds = 1 << 40 }, problem.CodeUsage},
+			"no such share":       {func(r *control.AddTask) { r.Share = "musik" }, problem.CodeShareNotFound},
+			"a directory":         {func(r *control.AddTask) { r.Share = "music/album" }, problem.CodeNotASubvolume},
+			"reserved directory":  {func(r *control.AddTask) { r.Share = ".btrmesh" }, problem.CodeUsage},
+			"unknown source pool": {func(r *control.AddTask) { r.Share = "tonk:music" }, problem.CodeShareNotFound},
+			"no such appliance":   {func(r *control.AddTask) { r.To = "nas-x" }, problem.CodeApplianceNotFound},
+			"itself":              {func(r *control.AddTask) { r.To = "nas-a" }, problem.CodeSelfTarget},
+			"unknown target pool": {func(r *control.AddTask) { r.Pool = "tonk" }, problem.CodePoolNotFound},
+			"invalid retention":   {func(r *control.AddTask) { r.KeepTarget = "for=ever" }, problem.CodeUsage},
+			"negative retention":  {func(r *control.AddTask) { r.KeepSource = -1 }, problem.CodeUsage},
+			"invalid name":        {func(r *control.AddTask) { r.Name = "my task" }, problem.CodeBadName},
+			"name in use":         {func(r *control.AddTask) { r.Name = "photos-nas-b" }, problem.CodeTaskExists},
+			"duplicate task":      {func(r *control.AddTask) { r.Share = "photos" }, problem.CodeTaskExists},
 		} {
 			req := good
 			c.change(&req)
-			if _, err := a.AddTask(a.Ctx(), req); err == nil || control.AsError(err).Code != c.code {
+			if _, err := a.AddTask(a.Ctx(), req); err == nil || problem.AsError(err).Code != c.code {
 				t.Errorf("%s: error is %v, want %s", name, err, c.code)
 			}
 		}
 		b.Halt()
 		time.Sleep(time.Second)
 		_, err := a.AddTask(a.Ctx(), good)
-		meshtest.WantCode(t, err, control.CodePeerUnreachable)
+		meshtest.WantCode(t, err, problem.CodePeerUnreachable)
 		b.Start()
 	})
 }

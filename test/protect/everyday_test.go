@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -54,8 +55,8 @@ func TestProtect_LeavesOtherSharesAndTargetsAlone(t *testing.T) {
 		a.MustProtect(control.SetPolicy{}, "music")
 		hourly := control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(3600))}}
 		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: hourly, Names: []string{"photos"}})
-		meshtest.WantCode(f.T, err, control.CodePolicyExists)
-		if hint := control.AsError(err).Hints[0]; hint != "sudo btrmesh task edit tank:photos --every 1h" {
+		meshtest.WantCode(f.T, err, problem.CodePolicyExists)
+		if hint := problem.AsError(err).Hints[0]; hint != "sudo btrmesh task edit tank:photos --every 1h" {
 			f.T.Errorf("hint: %s", hint)
 		}
 		if more := a.MustProtect(control.SetPolicy{Copies: 2}, "photos"); !more.Created || len(more.Placed) != 1 {
@@ -65,14 +66,14 @@ func TestProtect_LeavesOtherSharesAndTargetsAlone(t *testing.T) {
 		a.MustProtect(control.SetPolicy{To: []string{"nas-c"}})
 		a.WantTasks("music-nas-b music-nas-c photos-nas-b photos-nas-c")
 		_, err = a.Protect(a.Ctx(), control.Protect{Names: []string{"photso"}})
-		meshtest.WantCode(f.T, err, control.CodeShareNotFound)
+		meshtest.WantCode(f.T, err, problem.CodeShareNotFound)
 	})
 }
 
 func TestSync_IncludesNewAndNestedShares(t *testing.T) {
 	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		err := a.Sync(a.Ctx(), control.SyncShares{}, func(control.Sync) error { return nil })
-		meshtest.WantCode(f.T, err, control.CodeTaskNotFound)
+		meshtest.WantCode(f.T, err, problem.CodeTaskNotFound)
 		a.MustProtect(control.SetPolicy{Copies: 2})
 		a.NewShare("photos/raw", map[string]string{"a": "1"})
 		a.Write("photos", map[string]string{"new": "2"})
@@ -167,7 +168,7 @@ func TestStatus_OfShareOnSourceAndTarget(t *testing.T) {
 		time.Sleep(20 * time.Minute)
 		st, err := a.Status(a.Ctx(), control.StatusRequest{Share: "photos"})
 		a.Check(err)
-		if st.Exit() == control.ExitOK || !slices.ContainsFunc(st.Causes, func(c control.Cause) bool { return c.Subject == "nas-c" }) {
+		if st.Exit() == problem.ExitOK || !slices.ContainsFunc(st.Causes, func(c control.Cause) bool { return c.Subject == "nas-c" }) {
 			f.T.Errorf("an offline holder is not reported: %+v", st.Causes)
 		}
 	})
@@ -188,8 +189,8 @@ func TestShareName_SelectsTaskAndReplica(t *testing.T) {
 
 		a.Add("photos", f.Nodes[2], 3600)
 		_, err = a.Task(a.Ctx(), control.TaskRequest{Task: "photos"})
-		meshtest.WantCode(f.T, err, control.CodeAmbiguous)
-		if got := control.AsError(err).Args["tasks"]; got != "offsite\nphotos-nas-c" {
+		meshtest.WantCode(f.T, err, problem.CodeAmbiguous)
+		if got := problem.AsError(err).Args["tasks"]; got != "offsite\nphotos-nas-c" {
 			f.T.Errorf("tasks: %q", got)
 		}
 		a.Check(a.RestoreTask(a.Ctx(), control.RestoreTask{Task: "photos", As: "back"}, func(o control.Operation) error {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state"
@@ -91,7 +92,7 @@ func TestApply_RestoresExceptions(t *testing.T) {
 		a.Check(err)
 		wantWords(t, strings.Join(applied.Warnings, "\n"), `line 1: ignored, because policy everything has no such copy of "films"`)
 		_, err = a.Apply(a.Ctx(), control.Apply{TOML: strings.ReplaceAll(table, "everything", "other")})
-		meshtest.WantCode(t, err, control.CodePolicyNotFound)
+		meshtest.WantCode(t, err, problem.CodePolicyNotFound)
 	})
 }
 

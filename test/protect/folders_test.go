@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -31,11 +32,11 @@ func TestFolders_PageMeasuresOnRequestAndOpensAFolder(t *testing.T) {
 func TestFolders_RejectsBadInput(t *testing.T) {
 	withProtectedPhotos(t, func(a, _ *meshtest.Member) {
 		for req, code := range map[control.MeasureFolders]string{
-			{}:                                   control.CodeUsage,
-			{Share: "nothing"}:                   control.CodeShareNotFound,
-			{Share: "photos", Folder: "../docs"}: control.CodeUsage,
-			{Share: "photos", Folder: "/2026"}:   control.CodeUsage,
-			{Share: "photos", Folder: "video"}:   control.CodeFileNotFound,
+			{}:                                   problem.CodeUsage,
+			{Share: "nothing"}:                   problem.CodeShareNotFound,
+			{Share: "photos", Folder: "../docs"}: problem.CodeUsage,
+			{Share: "photos", Folder: "/2026"}:   problem.CodeUsage,
+			{Share: "photos", Folder: "video"}:   problem.CodeFileNotFound,
 		} {
 			meshtest.WantCode(a.T, a.MeasureFolders(a.Ctx(), req, func(control.FolderSizes) error { return nil }), code)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -25,9 +26,9 @@ func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 		a.MustProtect(meshtest.HourlyTo("usb"))
 		a.WantSynced()
 		_, err := b.Forget(b.Ctx(), control.Forget{Share: "photos@nas-a"})
-		meshtest.WantError(t, err, control.CodeReplicaNeeded, "share forget photos")
+		meshtest.WantError(t, err, problem.CodeReplicaNeeded, "share forget photos")
 		_, err = a.Forget(a.Ctx(), control.Forget{Share: "photos/raw"})
-		meshtest.WantError(t, err, control.CodeUsage, "part of photos")
+		meshtest.WantError(t, err, problem.CodeUsage, "part of photos")
 
 		before := a.MustExport()
 		would := forget(a, "photos", true)
@@ -67,10 +68,10 @@ func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 func TestForgetShare_AdvisesToExcludeAPartOnlyOnce(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		_, err := a.Forget(a.Ctx(), control.Forget{Share: "photos/raw"})
-		meshtest.WantError(t, err, control.CodeUsage, "exclude it")
+		meshtest.WantError(t, err, problem.CodeUsage, "exclude it")
 		a.MustProtect(control.SetPolicy{Exclude: []string{"photos/raw"}})
 		_, err = a.Forget(a.Ctx(), control.Forget{Share: "photos/raw"})
-		meshtest.WantError(t, err, control.CodeUsage, "no task copies it")
+		meshtest.WantError(t, err, problem.CodeUsage, "no task copies it")
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -51,8 +52,8 @@ func TestGrant_OlderTargetNeedsNestedSubvolumeListed(t *testing.T) {
 	const explanation = "older release"
 	const hint = "on nas-b: sudo btrmesh pool allow tank nas-a --add-share photos/raw"
 	add := []string{"task", "add", "photos/raw", "--to", "nas-b", "--every", "1h"}
-	a.Refuses(control.ExitNotAllowed, explanation, add...)
-	a.Refuses(control.ExitNotAllowed, hint, add...)
+	a.Refuses(problem.ExitNotAllowed, explanation, add...)
+	a.Refuses(problem.ExitNotAllowed, hint, add...)
 	a.Must("policy", "add", "everything", "--all", "--copies", "1", "--every", "1h")
 	if shown := a.Must("policy", "show", "everything"); !strings.Contains(shown, explanation) || !strings.Contains(shown, hint) {
 		t.Errorf("the policy shows:\n%s", shown)

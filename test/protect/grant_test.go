@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
@@ -23,14 +24,14 @@ func TestGrant_RequiredForWrites(t *testing.T) {
 		}
 		a.Write("photos", map[string]string{"two": "changed"})
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeNotGranted, "nas-b does not let nas-a write into pool tank.")
+		a.WantFailure(task, problem.CodeNotGranted, "nas-b does not let nas-a write into pool tank.")
 		a.WantState(task, control.StateRefused, "does not let nas-a write")
 		a.WantWarning(control.Critical, "photos-nas-b is refused: nas-b does not let nas-a write into pool tank.")
 		_, err := a.AddTask(a.Ctx(), control.AddTask{
 			Share: "photos", To: "nas-b", Pool: "tank", Name: "second",
 			TaskSettings: control.TaskSettings{EverySeconds: 60},
 		})
-		meshtest.WantCode(t, err, control.CodeNotGranted)
+		meshtest.WantCode(t, err, problem.CodeNotGranted)
 		if got := len(b.Committed(a, "photos")); got != 1 {
 			t.Errorf("%d snapshots in the replica", got)
 		}
@@ -50,7 +51,7 @@ func TestGrant_RefusesUnlistedShares(t *testing.T) {
 		a.Write("photos", map[string]string{"two": "changed"})
 		a.Write("music", map[string]string{"song": "lala"})
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeNotGranted, "nas-b does not let nas-a write the share photos into pool tank.")
+		a.WantFailure(task, problem.CodeNotGranted, "nas-b does not let nas-a write the share photos into pool tank.")
 		b.WantReplicaOf(a, "music")
 		a.WantState(music, control.StateOK, "")
 	})
@@ -65,7 +66,7 @@ func TestDenyPool_FailsRunOnBothSides(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		a.WantHistory(task, "1 full failed")
 		b.WantReceived("photos@nas-a", "1 full failed")
-		a.WantFailure(task, control.CodeNotGranted, "nas-b does not let nas-a write into pool tank.")
+		a.WantFailure(task, problem.CodeNotGranted, "nas-b does not let nas-a write into pool tank.")
 		if got := b.Run(state.Receive, task, 1); got.Code != "not_granted" {
 			t.Errorf("the target says %s: %s", got.Code, runs.ReasonOf(got))
 		}
@@ -107,7 +108,7 @@ func TestGrant_RefusesRunOverQuota(t *testing.T) {
 		meshtest.Allow(t, b, control.AllowPool{QuotaBytes: 1 << 20})
 		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeQuotaExceeded,
+		a.WantFailure(task, problem.CodeQuotaExceeded,
 			"nas-a has used 0.00 of 1.0 MiB granted in nas-b:tank; this run needs ~1.0 MiB.")
 		a.WantState(task, control.StateRefused, "granted in nas-b:tank")
 		pools, err := a.API.Pools(a.Ctx(), control.Where{On: "nas-b"})
@@ -125,7 +126,7 @@ func TestAddTask_RejectsUnknownPool(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, _ *meshtest.Member, _ string) {
 		t := f.T
 		time.Sleep(5 * time.Second) // the first run
-		for pool, code := range map[string]string{"tonk": control.CodePoolNotFound, "tank": control.CodeTaskExists} {
+		for pool, code := range map[string]string{"tonk": problem.CodePoolNotFound, "tank": problem.CodeTaskExists} {
 			_, err := a.AddTask(a.Ctx(), control.AddTask{
 				Share: "photos", To: "nas-b", Pool: pool, TaskSettings: control.TaskSettings{EverySeconds: 60},
 			})
@@ -198,7 +199,7 @@ func TestGrant_IncludesNestedSubvolumes(t *testing.T) {
 		a.WantMention("--add-share photos2")
 
 		_, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos2", To: b.Name, TaskSettings: control.TaskSettings{EverySeconds: 60}})
-		meshtest.WantCode(a.T, err, control.CodeNotGranted)
+		meshtest.WantCode(a.T, err, problem.CodeNotGranted)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -63,7 +64,7 @@ func TestStatus_NotesRulesThatKeepOneSnapshot(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		want := func(hint string, count int) {
 			a.T.Helper()
-			if hints := a.HintsWith(hint); len(hints) != count || a.Overview().Exit() != control.ExitOK {
+			if hints := a.HintsWith(hint); len(hints) != count || a.Overview().Exit() != problem.ExitOK {
 				a.T.Errorf("the hints are %q, want %d in a healthy status", hints, count)
 			}
 		}

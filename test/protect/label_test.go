@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -66,7 +67,7 @@ func TestProtect_WithoutAPoolLeadsToTheMount(t *testing.T) {
 			f.T.Errorf("status repeats the command: %s", warnings)
 		}
 		err := a.Sync(a.Ctx(), control.SyncShares{}, func(control.Sync) error { return nil })
-		meshtest.WantError(f.T, err, control.CodeTaskNotFound, mount)
+		meshtest.WantError(f.T, err, problem.CodeTaskNotFound, mount)
 
 		a.Volume.Unmount(fs.ErrNotExist)
 		wantNotice(a, "pool.none", "btrmesh pool list")

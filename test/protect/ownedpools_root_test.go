@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
@@ -98,7 +99,7 @@ func TestRun_NamesUnreadableFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	btrfstest.Corrupt(t, a.Pool, marker)
-	a.Refuses(control.ExitTransfer, `the file "song" in music cannot be read`, "task", "run", task, "--wait")
+	a.Refuses(problem.ExitTransfer, `the file "song" in music cannot be read`, "task", "run", task, "--wait")
 }
 
 //test:full

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -25,16 +26,16 @@ func TestDisk_MountedWithSubvolIsNotAway(t *testing.T) {
 				time.Sleep(2 * time.Minute)
 
 				path := disk.Fake.Path()
-				problem := "only a subvolume of its disk is mounted at " + path
+				trouble := "only a subvolume of its disk is mounted at " + path
 				remount := "sudo umount " + path + " && sudo mount -o subvolid=5 UUID=" + disk.Fake.UUID().String() + " " + path
-				a.WantSyncFailure(problem)
+				a.WantSyncFailure(trouble)
 				a.WantSyncFailure(remount)
 				warnings := a.Overview().Warnings
-				if len(warnings) != 1 || !strings.Contains(warnings[0].Text, problem) || warnings[0].Hints[0] != remount {
+				if len(warnings) != 1 || !strings.Contains(warnings[0].Text, trouble) || warnings[0].Hints[0] != remount {
 					r.T.Errorf("the warnings are %+v", warnings)
 				}
 				_, err := a.RecoveryPlan(a.Ctx(), control.Recover{Scope: &control.RecoveryScope{Disk: path}})
-				meshtest.WantError(r.T, err, control.CodeReplicaNotFound, remount)
+				meshtest.WantError(r.T, err, problem.CodeReplicaNotFound, remount)
 
 				disk.MountSubvolume(false)
 				time.Sleep(2 * time.Minute)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/meshtest"
@@ -19,18 +20,18 @@ func TestPin_StopsEveryDeletion(t *testing.T) {
 
 		meshtest.DisableTask(a, task)
 		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Release: true})
-		meshtest.WantCode(f.T, err, control.CodeSnapshotProtected)
+		meshtest.WantCode(f.T, err, problem.CodeSnapshotProtected)
 		_, err = b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos@nas-a"})
-		meshtest.WantCode(f.T, err, control.CodeSnapshotProtected)
+		meshtest.WantCode(f.T, err, problem.CodeSnapshotProtected)
 		_, err = a.DeleteSnapshots(a.Ctx(), control.DeleteSnapshots{Share: "photos", Snapshot: name})
-		meshtest.WantCode(f.T, err, control.CodeSnapshotProtected)
+		meshtest.WantCode(f.T, err, problem.CodeSnapshotProtected)
 
 		_, err = a.UnpinSnapshot(a.Ctx(), control.UnpinSnapshot{Share: "photos", Snapshot: name})
 		a.Check(err)
 		_, err = a.DeleteSnapshots(a.Ctx(), control.DeleteSnapshots{Share: "photos", Snapshot: name})
 		a.Check(err)
 		_, err = a.UnpinSnapshot(a.Ctx(), control.UnpinSnapshot{Share: "photos", Snapshot: name})
-		meshtest.WantCode(f.T, err, control.CodeSnapshotNotFound)
+		meshtest.WantCode(f.T, err, problem.CodeSnapshotNotFound)
 		a.WantKeptBy("photos", "nas-a: last; nas-b: base, last | nas-b: pinned")
 	})
 }
@@ -101,7 +102,7 @@ func TestDeleteSnapshots_BeforeKeepsProtectedOnes(t *testing.T) {
 		}
 		for _, m := range []*meshtest.Member{a, b} {
 			_, err := m.DeleteSnapshots(m.Ctx(), control.DeleteSnapshots{Share: "photos", Snapshot: "latest"})
-			meshtest.WantCode(f.T, err, control.CodeSnapshotProtected)
+			meshtest.WantCode(f.T, err, problem.CodeSnapshotProtected)
 		}
 	})
 }

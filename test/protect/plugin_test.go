@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -100,7 +101,7 @@ func TestProtect_LeavesAnUnknownVaultAloneAndAddsAnother(t *testing.T) {
 			a.T.Errorf("repeating the command gives %+v", again)
 		}
 		open := control.AddVault{Location: disk.Path, Key: old.Sheet.Key, MustExist: true, Dry: control.Dry{DryRun: true}}
-		if _, err := a.AddVault(a.Ctx(), open); err == nil || len(control.AsError(err).Hints) != 2 {
+		if _, err := a.AddVault(a.Ctx(), open); err == nil || len(problem.AsError(err).Hints) != 2 {
 			a.T.Errorf("a recovery from the disk gives %v, want a hint for each vault", err)
 		}
 		open.Location += "/vault"
@@ -168,7 +169,7 @@ func TestVault_IdleDiskIsNotRead(t *testing.T) {
 		time.Sleep(12 * time.Hour)
 		st, err := a.PassiveStatus(a.Ctx(), control.StatusRequest{})
 		a.Check(err)
-		if answered := st.Vaults[0].AnsweredAt; answered.After(since) || st.Exit() != control.ExitOK {
+		if answered := st.Vaults[0].AnsweredAt; answered.After(since) || st.Exit() != problem.ExitOK {
 			a.T.Errorf("the disk was read %v after it became idle; warnings: %+v", answered.Sub(since), st.Warnings)
 		}
 		disk.Unplug()

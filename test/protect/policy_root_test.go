@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -134,7 +135,7 @@ func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
 	restore := []string{"replica", "restore", "photos@nas-a", "--snapshot", name, "--from-disk", disk, "--as", a.Pool.Path() + "/rescued"}
 	b.Must(restore...)
 	a.WantSameTree("rescued", a)
-	b.Refuses(control.ExitConflict, "exists", restore...)
+	b.Refuses(problem.ExitConflict, "exists", restore...)
 }
 
 //test:full
@@ -146,7 +147,7 @@ func TestSet_RestoreFromDiskNamesSubvolumeWithoutReplica(t *testing.T) {
 	disk := b.Pool.Path()
 	lab.MustRun(t, "mv", disk+"/.btrmesh/replicas/nas-a/photos%2Fraw%2F2026", disk+"/lost")
 	restore := []string{"replica", "restore", "photos@nas-a", "--from-disk", disk, "--as", disk + "/rescued"}
-	b.Refuses(control.ExitFailure, "missing: raw/2026", restore...)
+	b.Refuses(problem.ExitFailure, "missing: raw/2026", restore...)
 	out := b.Must(append(restore, "--allow-missing", "--json")...)
 	if !strings.Contains(out, "raw/2026 is left empty") || strings.Contains(out, "raw is left") {
 		t.Errorf("restore: %s", out)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/test/support/btrfstest"
@@ -165,7 +166,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		a.WantWarning(control.Degraded, "pool usb cannot be read: input/output error")
 		for _, m := range []*meshtest.Member{a, b} {
-			ctx, silent := control.WithSilences(m.Ctx())
+			ctx, silent := problem.WithSilences(m.Ctx())
 			pools, err := m.API.Pools(ctx, control.Where{All: true})
 			if err != nil || len(pools) != 3 {
 				f.T.Fatalf("%s sees pools %+v, %v", m.Name, pools, err)
@@ -194,7 +195,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 		_, err := a.AddTask(a.Ctx(), control.AddTask{
 			Share: "films", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
 		})
-		if no, ok := errors.AsType[*control.Error](err); !ok ||
+		if no, ok := errors.AsType[*problem.Error](err); !ok ||
 			!slices.ContainsFunc(no.Facts, func(s string) bool { return strings.Contains(s, "usb") }) {
 			f.T.Errorf("a share that may be in the broken pool: %+v", no)
 		}
@@ -202,7 +203,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 		_, err = b.AddTask(b.Ctx(), control.AddTask{
 			Share: "mail", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
 		})
-		meshtest.WantCode(f.T, err, control.CodePoolAbsent)
+		meshtest.WantCode(f.T, err, problem.CodePoolAbsent)
 		a.USB.Fake.Heal()
 	})
 }
@@ -220,7 +221,7 @@ func TestPools_ListingFindsNewLabel(t *testing.T) {
 		p.Want, p.See = nil, func([]pools.Place) ([]btrfs.Mount, error) { return seen, nil }
 		p.Open = usb.Open
 		for _, want := range []string{"/usb,/y", "/y"} {
-			ctx, silent := control.WithSilences(a.Ctx())
+			ctx, silent := problem.WithSilences(a.Ctx())
 			pools, err := a.LocalPools(ctx)
 			var left []string
 			for _, s := range silent() {

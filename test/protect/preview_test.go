@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -100,7 +101,7 @@ func TestFirstCopy_IntoAFullPoolSuggestsNoRetention(t *testing.T) {
 		a.Check(err)
 		b.Fake.Resize(previewShareBytes / 2)
 		a.Cluster.Advance(10 * time.Minute)
-		a.WantFailure("share0-nas-b", control.CodeNoSpace, "The first copy of share0 does not fit")
+		a.WantFailure("share0-nas-b", problem.CodeNoSpace, "The first copy of share0 does not fit")
 		if hints := append(a.HintsWith("--keep-target"), a.HintsWith("--when-full")...); len(hints) > 0 {
 			a.T.Errorf("hints: %q", hints)
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/vault/recoverykey"
@@ -88,7 +89,7 @@ func TestProtect_StopsAtItsEarlierVault(t *testing.T) {
 				req := toDisk(disk)
 				for _, req.DryRun = range []bool{true, false} {
 					_, err := a.Protect(a.Ctx(), req)
-					meshtest.WantError(a.T, err, control.CodeVaultExists, c.reason, "recover --from "+v.Dir, "vault add usb "+v.Dir+"-nas-a")
+					meshtest.WantError(a.T, err, problem.CodeVaultExists, c.reason, "recover --from "+v.Dir, "vault add usb "+v.Dir+"-nas-a")
 				}
 				if !maps.Equal(before, meshtest.FilesIn(a.T, disk)) {
 					a.T.Fatal("protect has changed the disk")
@@ -192,7 +193,7 @@ func TestProtect_NamesThePoolOfAnEarlierInstallation(t *testing.T) {
 			a.T.Errorf("protect explains its lack of shares with %q", got)
 		}
 		_, err = syncTo(a, "")
-		meshtest.WantError(a.T, err, control.CodeTaskNotFound, "pool adopt tank")
+		meshtest.WantError(a.T, err, problem.CodeTaskNotFound, "pool adopt tank")
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -128,7 +129,7 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 		b.Fake.Resize(uint64(before) << 20)
 		a.Write("photos", map[string]string{"big": meshtest.Blob(9, 1<<20)})
 		time.Sleep(2 * time.Minute)
-		a.WantFailure(task, control.CodeNoSpace, "the reserve is 5%")
+		a.WantFailure(task, problem.CodeNoSpace, "the reserve is 5%")
 		if there := len(b.Committed(a, "photos")); there != before {
 			t.Errorf("%d snapshots on the target, want %d", there, before)
 		}
@@ -154,7 +155,7 @@ func TestRetention_LoweringUnblocksFullSource(t *testing.T) {
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSnapshot, Err: syscall.ENOSPC, Every: true})
 		a.Write("photos", map[string]string{"changing": "now"})
 		time.Sleep(2 * time.Minute)
-		a.WantFailure(task, control.CodeNoSpace, "pool tank on nas-a is full")
+		a.WantFailure(task, problem.CodeNoSpace, "pool tank on nas-a is full")
 		if here := len(a.SnapshotsOf()); here != 5 {
 			t.Errorf("%d snapshots on the source, want 5", here)
 		}

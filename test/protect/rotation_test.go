@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -22,7 +23,7 @@ func wantWell(r *meshtest.Rotation, disks string) {
 	time.Sleep(7 * time.Second) // runs are on the minute
 	for _, m := range r.Nodes {
 		st := m.Overview()
-		if st.Exit() != control.ExitOK || st.Verdict.Level != "" {
+		if st.Exit() != problem.ExitOK || st.Verdict.Level != "" {
 			r.T.Fatalf("%s: %s; warnings: %+v", m.Name, st.Verdict.Text, st.Warnings)
 		}
 		for _, t := range st.Send {
@@ -192,7 +193,7 @@ func TestRotation_BrokenDiskIsNotAway(t *testing.T) {
 		}
 		r.Usb2.Unmount(errors.New("input/output error"))
 		time.Sleep(2 * time.Minute)
-		if st := r.A.Overview(); st.Exit() == control.ExitOK {
+		if st := r.A.Overview(); st.Exit() == problem.ExitOK {
 			r.T.Errorf("a broken disk raises no warning: %+v", st.Disks)
 		}
 		r.A.WantSyncFailure("usb2")
@@ -260,7 +261,7 @@ func TestRotation_SurvivesRecovery(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		r.C.WantSynced()
 		wantOnDisk(r, r.Usb2, "last")
-		if st := r.C.Overview(); st.Exit() != control.ExitOK || len(r.B.Overview().Receive) != 4 {
+		if st := r.C.Overview(); st.Exit() != problem.ExitOK || len(r.B.Overview().Receive) != 4 {
 			r.T.Errorf("warnings: %+v; replicas: %+v", st.Warnings, r.B.Overview().Receive)
 		}
 	})

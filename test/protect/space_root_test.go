@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -88,7 +89,7 @@ func TestSpace_HintForAFullTargetMakesTheRunFit(t *testing.T) {
 	b.Eventually(lab.Patience, "a deletion that makes room", func() bool {
 		out, _, code := b.Run("status", "--check")
 		_, hint, _ = strings.Cut(out, "hint: sudo btrmesh snapshot delete ")
-		return code == control.ExitDegraded && hint != ""
+		return code == problem.ExitDegraded && hint != ""
 	})
 	hint, _, _ = strings.Cut("snapshot delete "+hint, "  #")
 	b.Must(append(strings.Fields(hint), "--yes")...)
@@ -114,7 +115,7 @@ func TestPurge_RemovesEverythingButTheShares(t *testing.T) {
 	if out := b.Must("purge", "--dry-run"); !strings.Contains(out, "is pinned: taxes") || strings.Contains(out, "unknown") {
 		t.Errorf("the dry run printed:\n%s", out)
 	}
-	b.Refuses(control.ExitUsage, "--yes", "purge")
+	b.Refuses(problem.ExitUsage, "--yes", "purge")
 
 	mounted := t.TempDir()
 	b.Kill(syscall.SIGTERM)

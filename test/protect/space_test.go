@@ -9,14 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
 )
 
-func spaceOf(m *meshtest.Member, share string) ([]control.PoolSpace, []control.Silence) {
+func spaceOf(m *meshtest.Member, share string) ([]control.PoolSpace, []problem.Silence) {
 	m.T.Helper()
-	ctx, silences := control.WithSilences(m.Ctx())
+	ctx, silences := problem.WithSilences(m.Ctx())
 	pools, err := m.Space(ctx, control.SpaceRequest{Share: share})
 	m.Check(err)
 	return pools, silences()
@@ -87,7 +88,7 @@ func TestSpace_NamesWhatHoldsDataAndWhatFreesIt(t *testing.T) {
 			t.Errorf("no unsent data: %+v", pools[0].Uses[0])
 		}
 		_, err := a.Space(a.Ctx(), control.SpaceRequest{Share: "nothing"})
-		meshtest.WantCode(t, err, control.CodeShareNotFound)
+		meshtest.WantCode(t, err, problem.CodeShareNotFound)
 	})
 }
 
@@ -111,7 +112,7 @@ func TestSpace_FullTargetNamesADeletionThatIsEnough(t *testing.T) {
 		b.Fake.Resize(9000) // more than the reserve is free, but too little for the run
 		a.Write("photos", map[string]string{"video": strings.Repeat("z", 2000)})
 		a.Cluster.Advance(7 * time.Minute)
-		if b.Overview().Exit() == control.ExitOK {
+		if b.Overview().Exit() == problem.ExitOK {
 			t.Error("the status of the full target is fine")
 		}
 		onTarget := b.HintsWith("snapshot delete")
@@ -301,7 +302,7 @@ func TestPurge_KeepsTheSnapshotsOfAHalfRestoredShare(t *testing.T) {
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Err: syscall.EIO, Every: true})
 		a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: first})
 		_, err := a.Purge(a.Ctx(), control.Purge{})
-		meshtest.WantCode(t, err, control.CodePoolInUse)
+		meshtest.WantCode(t, err, problem.CodePoolInUse)
 		a.Fake.Heal()
 		a.RollBack("photos", first)
 		a.WantFile("photos", "video", strings.Repeat("a", 1000))

@@ -7,14 +7,14 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
 func wantIncomplete(a *lab.Appliance, reason string, command ...string) {
 	a.T.Helper()
 	_, stderr, exit := a.Run(command...)
-	if exit != control.Errorf(control.CodeSyncIncomplete, "").Exit || !strings.Contains(stderr, reason) {
+	if exit != problem.Errorf(problem.CodeSyncIncomplete, "").Exit || !strings.Contains(stderr, reason) {
 		a.T.Errorf("%s exits with %d, want a failure with %q: %s", command, exit, reason, stderr)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -94,7 +95,7 @@ func TestSync_SaysWhatToDoAfterALostConnection(t *testing.T) {
 		if result.Error == nil {
 			a.T.Fatal("the sync succeeded")
 		}
-		meshtest.WantError(a.T, result.Error, control.CodeSyncIncomplete, "connection lost", "btrmesh ping nas-b", "sudo btrmesh sync")
+		meshtest.WantError(a.T, result.Error, problem.CodeSyncIncomplete, "connection lost", "btrmesh ping nas-b", "sudo btrmesh sync")
 		time.Sleep(10 * time.Second)
 		a.WantSynced()
 		b.WantFile(b.NewestPath("photos@nas-a"), "big", meshtest.Blob(1, 2<<20))

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -37,7 +38,7 @@ func TestAddTask_AcceptsAnyShareName(t *testing.T) {
 			}
 		}
 		_, _, err := a.FindShare(a.Ctx(), "caf\uFFFD")
-		meshtest.WantCode(f.T, err, control.CodeUsage)
+		meshtest.WantCode(f.T, err, problem.CodeUsage)
 	})
 }
 
@@ -55,13 +56,13 @@ func TestAddTask_SameShareNameInTwoPools(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, _, err := a.FindShare(a.Ctx(), "photos")
-		meshtest.WantCode(t, err, control.CodeAmbiguous)
+		meshtest.WantCode(t, err, problem.CodeAmbiguous)
 		for share, want := range map[string]string{"tank:photos": "", "old disk:photos": "photos-nas-b-2"} {
 			added, err := a.AddTask(a.Ctx(), control.AddTask{
 				Share: share, To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
 			})
 			if want == "" {
-				meshtest.WantCode(t, err, control.CodeTaskExists)
+				meshtest.WantCode(t, err, problem.CodeTaskExists)
 			} else if err != nil || added.Task.Name != want {
 				t.Errorf("%s: %+v, %v", share, added.Task, err)
 			}
@@ -82,7 +83,7 @@ func TestRenameTask_KeepsHistoryAndParent(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		before := a.RunLog(task)
 		_, err := a.RenameTask(a.Ctx(), control.RenameTask{Task: task, Name: ".hidden"})
-		meshtest.WantCode(f.T, err, control.CodeBadName)
+		meshtest.WantCode(f.T, err, problem.CodeBadName)
 		_, err = a.RenameTask(a.Ctx(), control.RenameTask{Task: task, Name: "offsite"})
 		a.Check(err)
 		a.WantHistory("offsite", before...)
@@ -110,7 +111,7 @@ func TestArchiveTask_HidesItAndBlocksNothing(t *testing.T) {
 		b.WantVersions(a, "- 4")
 		meshtest.WantProtection("safe", a, b)
 		_, err = a.EnableTask(a.Ctx(), control.TaskRequest{Task: task + "-archived"})
-		meshtest.WantCode(f.T, err, control.CodeTaskExists)
+		meshtest.WantCode(f.T, err, problem.CodeTaskExists)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -47,7 +48,7 @@ func TestCancelTask_FailsWhenIdle(t *testing.T) {
 		t := f.T
 		time.Sleep(5 * time.Second)
 		_, err := a.CancelTask(a.Ctx(), control.CancelTask{Task: task})
-		meshtest.WantCode(t, err, control.CodeNotRunning)
+		meshtest.WantCode(t, err, problem.CodeNotRunning)
 	})
 }
 
@@ -62,7 +63,7 @@ func TestDisableTask_FinishesCurrentRun(t *testing.T) {
 		a.WantHistory(task, "1 full ok")
 		a.WantState(task, control.StateDisabled, "")
 		_, err = a.RunTask(a.Ctx(), control.RunTask{Task: task})
-		meshtest.WantCode(t, err, control.CodeTaskDisabled)
+		meshtest.WantCode(t, err, problem.CodeTaskDisabled)
 		if again, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task}); err != nil || !again.Unchanged {
 			t.Errorf("disable again: %+v, %v", again, err)
 		}
@@ -131,7 +132,7 @@ func TestServiceOff_FinishesCurrentRun(t *testing.T) {
 		a.WantHistory(task, "1 full ok")
 		a.WantState(task, control.StateLate, "service is off")
 		_, err = a.RunTask(a.Ctx(), control.RunTask{Task: task})
-		meshtest.WantCode(t, err, control.CodeServiceOff)
+		meshtest.WantCode(t, err, problem.CodeServiceOff)
 		a.Restart()
 		time.Sleep(2 * time.Minute)
 		a.WantHistory(task, "1 full ok") // the service stays off after a restart
@@ -167,7 +168,7 @@ func TestServiceOff_NowOnTargetCancelsRun(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		a.WantHistory(task, "1 full cancelled")
 		time.Sleep(2 * time.Minute)
-		a.WantFailure(task, control.CodeServiceOff, "the replication service is off on nas-b")
+		a.WantFailure(task, problem.CodeServiceOff, "the replication service is off on nas-b")
 		if _, err := b.Service(b.Ctx(), control.SetService{On: true}); err != nil {
 			t.Fatal(err)
 		}
@@ -205,7 +206,7 @@ func TestDisableTask_KeepsOnlyCopy(t *testing.T) {
 		a.RemoveAs(control.RemoveAppliance{Appliance: b.Name, Lost: true})
 		a.Fake.HideShare("photos") // never restored
 		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Release: true})
-		meshtest.WantCode(t, err, control.CodeUsage)
+		meshtest.WantCode(t, err, problem.CodeUsage)
 		left, err := a.Fake.Snapshots(a.Ctx())
 		if err != nil || len(left) != 1 {
 			t.Fatalf("snapshots are %+v, %v", left, err)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/btrfstest"
@@ -143,7 +144,7 @@ func TestFanout_SurvivesRefusal(t *testing.T) {
 		a.Cluster.Nodes[1].Fake.Resize(1 << 20)
 	}, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
 		time.Sleep(3 * time.Second)
-		a.WantFailure(tasks[0], control.CodeNoSpace, "") // before the retry
+		a.WantFailure(tasks[0], problem.CodeNoSpace, "") // before the retry
 		meshtest.WantOthersSucceeded(f, a, to, tasks)
 		to[0].Fake.Resize(1 << 40)
 		meshtest.WantRecovered(f.T, a, to[0])

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -98,7 +99,7 @@ func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 		return strings.Contains(a.Must("task", "list"), "until space is freed")
 	})
 	for range 3 {
-		a.Refuses(control.ExitFailure, "until space is freed", "task", "run", "photos-nas-b", "--wait")
+		a.Refuses(problem.ExitFailure, "until space is freed", "task", "run", "photos-nas-b", "--wait")
 	}
 	if tries := strings.Count(lab.ReadText(t, a.Daemon().LogFile()), "run not recorded"); tries > 1 {
 		t.Errorf("%d runs that could not be recorded", tries)

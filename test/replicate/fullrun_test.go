@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -24,7 +25,7 @@ func TestFullRun_IncrementalRunsContinueWhenItDoesNotFit(t *testing.T) {
 		a.Trigger(task, false)
 		meshtest.Allow(f.T, b, control.AllowPool{QuotaBytes: 400 << 10})
 		a.Trigger(task, true)
-		a.WantFailure(task, control.CodeQuotaExceeded, "")
+		a.WantFailure(task, problem.CodeQuotaExceeded, "")
 		wantIncrementalRun(a, task, b)
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
@@ -37,7 +37,7 @@ func TestHooks_RunAroundSnapshotAndRun(t *testing.T) {
 		}
 	}
 	a.Hook("before-snapshot", "#!/bin/sh\necho the server is down >&2\nexit 1\n")
-	a.Refuses(control.ExitTransfer, "before-snapshot failed: exit status 1. No snapshot was taken.", "task", "run",
+	a.Refuses(problem.ExitTransfer, "before-snapshot failed: exit status 1. No snapshot was taken.", "task", "run",
 		"photos-nas-b", "--wait")
 	l.WaitFor("the hooks have logged both runs", func() string { // they start after a run has ended
 		logged, err := os.ReadFile(hookLog)

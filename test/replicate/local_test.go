@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -18,7 +19,7 @@ func TestLocalTarget_Replicates(t *testing.T) {
 		_, err := a.AddTask(a.Ctx(), control.AddTask{
 			Share: "photos", To: "nas-a", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
 		})
-		meshtest.WantCode(t, err, control.CodeSelfTarget)
+		meshtest.WantCode(t, err, problem.CodeSelfTarget)
 		task := a.AddWith(control.AddTask{
 			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
 		})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
@@ -250,11 +251,11 @@ func TestAppliance_LanesAndLimitPersist(t *testing.T) {
 			t.Errorf("%+v, %v", shown, err)
 		}
 		_, err = a.SetLanes(a.Ctx(), control.SetLanes{Appliance: b.Name, Lanes: "pigeon"})
-		meshtest.WantCode(t, err, control.CodeBadLanes)
+		meshtest.WantCode(t, err, problem.CodeBadLanes)
 		_, err = a.SetLimit(a.Ctx(), control.SetLimit{Appliance: b.Name, LimitBytesPerSecond: 5})
-		meshtest.WantCode(t, err, control.CodeBadRate)
+		meshtest.WantCode(t, err, problem.CodeBadRate)
 		_, err = a.SetLimit(a.Ctx(), control.SetLimit{Appliance: a.Name})
-		meshtest.WantCode(t, err, control.CodeSelfTarget)
+		meshtest.WantCode(t, err, problem.CodeSelfTarget)
 	})
 }
 
@@ -280,10 +281,10 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 			t.Errorf("dry run: %+v", dry)
 		}
 		for code, req := range map[string]control.EditTask{
-			control.CodeFrequencyTooSmall: {Set: json.RawMessage(`{"every_seconds": 30}`)},
-			control.CodeBadWindow:         {Set: json.RawMessage(`{"window": "22:00-22:00"}`)},
-			control.CodeBadRate:           {Set: json.RawMessage(`{"limit_bytes_per_second": -1}`)},
-			control.CodeUsage:             {},
+			problem.CodeFrequencyTooSmall: {Set: json.RawMessage(`{"every_seconds": 30}`)},
+			problem.CodeBadWindow:         {Set: json.RawMessage(`{"window": "22:00-22:00"}`)},
+			problem.CodeBadRate:           {Set: json.RawMessage(`{"limit_bytes_per_second": -1}`)},
+			problem.CodeUsage:             {},
 		} {
 			req.Task = task
 			_, err := a.EditTask(a.Ctx(), req)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/test/support/btrfstest"
@@ -19,7 +20,7 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.MustDeleteSnapshots()
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeNoCommonSnapshot,
+		a.WantFailure(task, problem.CodeNoCommonSnapshot,
 			"photos-nas-b has no snapshot in common with nas-b any more; a full send of ~")
 		a.WantState(task, control.StateRefused, "no snapshot in common")
 		if got := a.Last(task).Error.Hints; len(got) != 1 || got[0] != "sudo btrmesh task run photos-nas-b --full" {
@@ -68,7 +69,7 @@ func TestRun_LeavesModifiedReplicaUntouched(t *testing.T) {
 		b.Fake.Tamper(b.Committed(a, "photos")[0].Snapshot)
 		a.Write("photos", map[string]string{"two": "changed"})
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeReplicaModified,
+		a.WantFailure(task, problem.CodeReplicaModified,
 			"photos@nas-a on nas-b was made writable by hand; it was left untouched.")
 		a.WantState(task, control.StateRefused, "made writable by hand")
 		found, err := b.Replicas(b.Ctx(), control.Where{})
@@ -120,7 +121,7 @@ func TestSpace_RefusedBeforeSending(t *testing.T) {
 		b.Fake.Resize(1 << 20)
 		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeNoSpace,
+		a.WantFailure(task, problem.CodeNoSpace,
 			"nas-b:tank has 1.0 MiB free, the run needs ~1.0 MiB and the reserve is 5%. Nothing was sent.")
 		a.WantState(task, control.StateRefused, "the reserve is 5%")
 		if got := a.Last(task).DataBytes; got != 0 {
@@ -155,7 +156,7 @@ func TestSpace_LateEstimateEndsRun(t *testing.T) {
 		a.Volume.Slow(10 << 10)
 		task := a.Add("photos", b, 60)
 		time.Sleep(25 * time.Second)
-		a.WantFailure(task, control.CodeNoSpace, "the run needs ~2.0 MiB")
+		a.WantFailure(task, problem.CodeNoSpace, "the run needs ~2.0 MiB")
 	})
 }
 
@@ -182,7 +183,7 @@ func TestSpace_ConcurrentRunsKeepReserve(t *testing.T) {
 		if !done(tasks[1]) {
 			t.Errorf("neither run succeeded: %q, %q", a.RunLog(tasks[0]), a.RunLog(tasks[1]))
 		}
-		a.WantFailure(tasks[0], control.CodeNoSpace, "the reserve is 5%")
+		a.WantFailure(tasks[0], problem.CodeNoSpace, "the reserve is 5%")
 	})
 }
 
@@ -191,7 +192,7 @@ func TestSpace_RecoversAfterPoolFillsUp(t *testing.T) {
 		t := f.T
 		b.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.ENOSPC, Bytes: 100, Every: true})
 		a.Trigger(task, false)
-		a.WantFailure(task, control.CodeNoSpace, "the pool filled up")
+		a.WantFailure(task, problem.CodeNoSpace, "the pool filled up")
 		b.Fake.Heal()
 		meshtest.WantRecovered(t, a, b)
 	})
@@ -222,7 +223,7 @@ func TestRun_SourceIOErrorKeepsReplica(t *testing.T) {
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO, Every: true})
 		a.Write("photos", map[string]string{"two": "changed"})
 		time.Sleep(2 * time.Minute)
-		a.WantFailure(task, control.CodeInternal, "input/output error")
+		a.WantFailure(task, problem.CodeInternal, "input/output error")
 		if got := len(b.Committed(a, "photos")); got != 1 {
 			t.Errorf("%d snapshots in the replica", got)
 		}
@@ -251,7 +252,7 @@ func TestRun_ReportsMissingShare(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		bring := a.Fake.HideShare("photos")
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeShareNotFound, `no share "photos" on nas-a.`)
+		a.WantFailure(task, problem.CodeShareNotFound, `no share "photos" on nas-a.`)
 		bring()
 		time.Sleep(time.Minute)
 		a.WantState(task, control.StateOK, "")
@@ -267,7 +268,7 @@ func TestServiceOff_TargetCatchesUpAfterwards(t *testing.T) {
 		}
 		a.Write("photos", map[string]string{"two": "changed"})
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodeServiceOff, "the replication service is off on nas-b.")
+		a.WantFailure(task, problem.CodeServiceOff, "the replication service is off on nas-b.")
 		time.Sleep(3 * time.Minute)
 		if _, err := b.Service(b.Ctx(), control.SetService{On: true}); err != nil {
 			t.Fatal(err)
@@ -284,7 +285,7 @@ func TestRun_WaitsForTargetPool(t *testing.T) {
 		b.Restart()
 		a.Write("photos", map[string]string{"two": "changed"})
 		time.Sleep(time.Minute)
-		a.WantFailure(task, control.CodePoolAbsent,
+		a.WantFailure(task, problem.CodePoolAbsent,
 			"nas-b: pool tank is not mounted: /fake/tank is a directory of the file system at /; nothing was written.")
 		b.Volume.Unmount(nil)
 		time.Sleep(90 * time.Second)
@@ -353,7 +354,7 @@ func TestRun_ReportsRemovalByTarget(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.Remove(a)
 		time.Sleep(2 * time.Minute)
-		a.WantFailure(task, control.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.")
+		a.WantFailure(task, problem.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.")
 		a.WantState(task, control.StateRefused, "")
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -95,6 +96,6 @@ func TestRelay_ScriptMayAddThePartsItself(t *testing.T) {
 		restoreRelayed(c, "copy")
 		c.WantTree("copy", "1")
 		_, err = b.AddTask(b.Ctx(), req)
-		meshtest.WantCode(f.T, err, control.CodeTaskExists)
+		meshtest.WantCode(f.T, err, problem.CodeTaskExists)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
@@ -65,7 +66,7 @@ func TestFollowRun_EndsIfTheTaskIsDisabledBeforeItStarts(t *testing.T) {
 		queued := requestTree(a)[0]
 		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: queued.Task})
 		a.Check(err)
-		meshtest.WantCode(a.T, followRun(a, queued), control.CodeTaskDisabled)
+		meshtest.WantCode(a.T, followRun(a, queued), problem.CodeTaskDisabled)
 	})
 }
 

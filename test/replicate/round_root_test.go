@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
@@ -125,7 +126,7 @@ func TestHooks_FailedAfterSnapshotIsReportedUntilItSucceeds(t *testing.T) {
 		a.Restart()
 		m.WantAlerts(7 * time.Minute)
 		hooks.wantRuns("for an unchanged share")
-		if exit := a.Overview().Exit(); exit != control.ExitOK {
+		if exit := a.Overview().Exit(); exit != problem.ExitOK {
 			t.Errorf("status --check exits with %d", exit)
 		}
 		a.WantCondition(control.NoteHookFailed, true)

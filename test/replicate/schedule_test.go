@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -51,7 +53,7 @@ func TestSchedule_BacksOffWhileTargetIsOffline(t *testing.T) {
 		if gap := runs[0].Started.Sub(runs[1].Started); gap > 11*time.Minute {
 			t.Errorf("%s from one try to the next", gap)
 		}
-		a.WantFailure(task, control.CodePeerUnreachable, "nas-b did not answer at 10.0.0.2:7945 (timeout 5s).")
+		a.WantFailure(task, problem.CodePeerUnreachable, "nas-b did not answer at 10.0.0.2:7945 (timeout 5s).")
 		a.WantState(task, control.StateLate, "nas-b did not answer at 10.0.0.2:7945 (timeout 5s)")
 		a.WantWarning(control.Degraded, "nas-b has been offline for ")
 		if got := len(a.SnapshotsOf()); got != 2 {
@@ -78,7 +80,7 @@ func TestReplicate_RecoversFromPartition(t *testing.T) {
 		f.Cut(a, b)
 		a.Write("photos", map[string]string{"two": "changed"})
 		f.Advance(long)
-		if got := control.Seconds(*a.Shown(task).LagSeconds); got < long || got > long+5*time.Minute {
+		if got := quantity.Seconds(*a.Shown(task).LagSeconds); got < long || got > long+5*time.Minute {
 			t.Errorf("lag is %s during the partition", got)
 		}
 		f.DropPackets(nil)

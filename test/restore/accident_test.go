@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -37,7 +38,7 @@ func TestDamage_OldSnapshotStaysMarkedAfterFullRun(t *testing.T) {
 		for i, snap := range b.Committed(a, "photos") {
 			done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: snap.Dir, As: snap.Dir})
 			if i == 0 {
-				meshtest.WantCode(f.T, err, control.CodeSnapshotDamaged)
+				meshtest.WantCode(f.T, err, problem.CodeSnapshotDamaged)
 			} else if err != nil || done.Warning != "" {
 				f.T.Errorf("snapshot %d: warning %q, error %v", i, done.Warning, err)
 			}
@@ -91,7 +92,7 @@ func TestRestore_FailureLeavesNoTaskDespiteGrant(t *testing.T) {
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: b.Name})
 		a.ReplaceDisk()
 		b.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO})
-		meshtest.WantCode(f.T, a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}), control.CodeRunFailed)
+		meshtest.WantCode(f.T, a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}), problem.CodeRunFailed)
 		time.Sleep(time.Minute)
 		if tasks, replicas := b.Overview().Send, a.Overview().Receive; len(tasks)+len(replicas) > 0 {
 			f.T.Errorf("the restore left %+v and %+v", tasks, replicas)
@@ -180,7 +181,7 @@ func TestReverse_PromotedShareWasHandedOver(t *testing.T) {
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: b.Name})
 		b.MustHandOver(b.FailOver("photos@nas-a").Name)
 		_, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
-		if err == nil || !slices.Contains(control.AsError(err).Hints, "on nas-a: sudo btrmesh task disable "+task) {
+		if err == nil || !slices.Contains(problem.AsError(err).Hints, "on nas-a: sudo btrmesh task disable "+task) {
 			f.T.Errorf("error is %v", err)
 		}
 	})

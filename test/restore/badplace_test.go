@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -105,11 +107,11 @@ func (p *fourPlaces) within(limit time.Duration, what string, do func()) {
 }
 
 // wantRestored restores one file, and returns the gaps that the restore names.
-func (p *fourPlaces) wantRestored(path, at, want string) []control.Silence {
+func (p *fourPlaces) wantRestored(path, at, want string) []problem.Silence {
 	p.T.Helper()
-	ctx, silences := control.WithSilences(control.WithRoot(p.Ctx(), true))
+	ctx, silences := problem.WithSilences(control.WithRoot(p.Ctx(), true))
 	to := filepath.Join(p.T.TempDir(), "restored")
-	p.Check(p.RestoreFile(ctx, control.RestoreFile{Path: path, At: at, To: to}, func(control.FileRestore) error { return nil }))
+	p.Check(p.RestoreFile(ctx, fileapi.RestoreFile{Path: path, At: at, To: to}, func(fileapi.FileRestore) error { return nil }))
 	if got, err := os.ReadFile(to); err != nil || string(got) != want {
 		p.T.Errorf("%s was restored as %q, %v; want %q", path, got, err, want)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -196,7 +197,7 @@ func TestRollback_StopsWhileTheAttackContinues(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, _ func()) {
-				a.WantRefusal(rollBackUnderAttack(a, 105), control.CodeRestoreIncomplete)
+				a.WantRefusal(rollBackUnderAttack(a, 105), problem.CodeRestoreIncomplete)
 				a.Cluster.Advance(6 * time.Minute)
 				if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been rolled back") {
 					a.T.Errorf("status calls the attack reversed: %s", warnings)
@@ -282,7 +283,7 @@ func TestRollback_BeforeAlarmRefusesWhileANewerPinIsOutOfReach(t *testing.T) {
 	withUnequalPlaces(t, func(a, b *meshtest.Member, good map[string]string, runSlow func()) {
 		last := attackAndStopFastPlace(a, b, runSlow)
 		refused := a.TryRollback(control.Rollback{BeforeAlarm: true})
-		a.WantRefusal(refused, control.CodePeerUnreachable)
+		a.WantRefusal(refused, problem.CodePeerUnreachable)
 		if text := refused.Error.Text(); !strings.Contains(text, last) || !strings.Contains(text, "--allow-missing") {
 			a.T.Errorf("the error does not name snapshot %s and the way around it: %s", last, text)
 		}
@@ -346,7 +347,7 @@ func TestRollback_BeforeAlarmKeepsTheBoundOfAPlaceThatIsOff(t *testing.T) {
 		}
 		b.Crash()
 		time.Sleep(time.Minute)
-		a.WantRefusal(a.TryRollback(control.Rollback{BeforeAlarm: true}), control.CodePeerUnreachable)
+		a.WantRefusal(a.TryRollback(control.Rollback{BeforeAlarm: true}), problem.CodePeerUnreachable)
 	})
 }
 

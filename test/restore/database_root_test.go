@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
@@ -19,7 +19,7 @@ func wantJournalRefusal(f *lab.FileLab, args ...string) string {
 	f.Tb.Helper()
 	before := lab.DigestOf(f.Tb, f.Share)
 	_, refusal, exit := f.A.Run(args...)
-	if exit != control.ExitConflict || !strings.Contains(refusal, "journal") {
+	if exit != problem.ExitConflict || !strings.Contains(refusal, "journal") {
 		f.Tb.Fatalf("%v exits with %d, want a refusal because of a journal:\n%s", args, exit, refusal)
 	}
 	lab.WantDigest(f.Tb, "the refusal", f.Share, before)

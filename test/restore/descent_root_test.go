@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
 )
@@ -64,7 +64,7 @@ func TestRecover_ThatRestoresNothingLeavesTheDisk(t *testing.T) {
 	if first, _, _ := strings.Cut(status, "recover --from"); !strings.Contains(first, "pair invite  # if") {
 		t.Errorf("the first hint is not to pair:\n%s", status)
 	}
-	if _, stderr, code := reinstalled.Run("recover", "--from", b.Pool.Path()); code != control.ExitTransfer {
+	if _, stderr, code := reinstalled.Run("recover", "--from", b.Pool.Path()); code != problem.ExitTransfer {
 		t.Errorf("recover exits with %d: %s", code, stderr)
 	}
 	lab.WantDigest(t, "the recovery", replicas, before)
@@ -81,7 +81,7 @@ func TestRecover_TrialOnASpareLeavesNoTrace(t *testing.T) {
 	}
 	a.InPool(`btrfs subvolume create docs/mail; echo good >docs/mail/inbox`)
 	dir, key := protectInVault(t, a)
-	spare.Refuses(control.ExitTransfer, "another share has its name", "recover", "--from", dir, "--key-file", key)
+	spare.Refuses(problem.ExitTransfer, "another share has its name", "recover", "--from", dir, "--key-file", key)
 	a.InPool(`echo new >docs/letter`)
 	a.Must("sync") // it still writes the vault
 
@@ -115,7 +115,7 @@ func TestReplicaRestore_TestsTheChosenSnapshot(t *testing.T) {
 	if out := b.Must(append(test, old)...); !strings.Contains(out, old) {
 		t.Errorf("it did not test %s:\n%s", old, out)
 	}
-	b.Refuses(control.ExitNotFound, "20200101T000000Z", append(test, "20200101T000000Z")...)
+	b.Refuses(problem.ExitNotFound, "20200101T000000Z", append(test, "20200101T000000Z")...)
 	btrfstest.Corrupt(t, b.Pool, content[:64])
 	if _, stderr, code := b.Run(append(test, old)...); code == 0 || !strings.Contains(stderr, "damaged") {
 		t.Errorf("the test of a damaged snapshot exits with %d: %s", code, stderr)

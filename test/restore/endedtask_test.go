@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -87,7 +88,7 @@ func inheritVault(lost, successor *meshtest.Member, v meshtest.Vault) {
 func TestFile_OnTheTargetGoesByThePresentName(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		wantLetter := func(share, want string) {
-			if got, err := b.RestoredFile(control.RestoreFile{Path: share + "/letter"}); got != want {
+			if got, err := b.RestoredFile(fileapi.RestoreFile{Path: share + "/letter"}); got != want {
 				a.T.Errorf("%s has %q, want %q: %v", share, got, want, err)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -40,7 +41,7 @@ func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 	syncShares(f, "printf two >other")
 	f.Shell("printf mine >2026/edited")
 
-	f.A.Refuses(control.ExitConflict, "hint: sudo btrmesh restore photos/2026", "file", "restore", "photos/2026")
+	f.A.Refuses(problem.ExitConflict, "hint: sudo btrmesh restore photos/2026", "file", "restore", "photos/2026")
 	t.Log(f.A.Must("restore", "photos", "--dry-run"))
 	t.Log(f.A.Must("restore", "photos"))
 	for name, want := range map[string]string{"2026/a": "one", "2026/b": "one", "raw/r": "one", "2026/edited": "mine", "report": "damaged"} {
@@ -48,7 +49,7 @@ func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 	}
 
 	_, offer, code := f.A.Run("restore", filepath.Join(f.Share, "report"), "--overwrite")
-	if code != control.ExitConflict {
+	if code != problem.ExitConflict {
 		t.Fatalf("exit %d: %s", code, offer)
 	}
 	done := paste(f, offer)

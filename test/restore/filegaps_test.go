@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -38,8 +40,8 @@ func withOfflineHistory(t *testing.T, test func(a, b *meshtest.Member, pinned st
 //test:full
 func TestFile_NeverPassesOffOlderVersionAsNewest(t *testing.T) {
 	withOfflineHistory(t, func(a, b *meshtest.Member, pinned string) {
-		got, err := a.RestoredFile(control.RestoreFile{Path: "photos/draft"})
-		meshtest.WantError(a.T, err, control.CodePeerUnreachable, "nas-b", pinned)
+		got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/draft"})
+		meshtest.WantError(a.T, err, problem.CodePeerUnreachable, "nas-b", pinned)
 		if got != "" {
 			a.T.Errorf("version %s was delivered", got)
 		}
@@ -47,31 +49,31 @@ func TestFile_NeverPassesOffOlderVersionAsNewest(t *testing.T) {
 		wantNewestFile(a, "photos/one", "", "6")
 		wantNewestFile(a, "photos/one", "latest", "6")
 
-		_, err = a.RestoredFile(control.RestoreFile{Path: "photos/later"})
-		meshtest.WantError(a.T, err, control.CodePeerUnreachable, "not every place", "nas-b")
-		_, err = a.RestoredFile(control.RestoreFile{Path: "photos/later", At: pinned})
-		meshtest.WantCode(a.T, err, control.CodeFileNotFound)
+		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/later"})
+		meshtest.WantError(a.T, err, problem.CodePeerUnreachable, "not every place", "nas-b")
+		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/later", At: pinned})
+		meshtest.WantCode(a.T, err, problem.CodeFileNotFound)
 
 		b.Start()
 		time.Sleep(time.Minute)
 		wantNewestFile(a, "photos/draft", "", "3")
-		_, err = a.RestoredFile(control.RestoreFile{Path: "photos/never"})
-		meshtest.WantCode(a.T, err, control.CodeFileNotFound)
+		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/never"})
+		meshtest.WantCode(a.T, err, problem.CodeFileNotFound)
 	})
 }
 
 //test:full
 func TestFile_ListsSayWhetherAGapMatters(t *testing.T) {
 	withOfflineHistory(t, func(a, _ *meshtest.Member, _ string) {
-		isIncomplete := func(one control.Silence) bool { return one.Incomplete }
-		ctx, silent := control.WithSilences(a.Ctx())
-		_, err := a.ListFiles(ctx, control.ListFiles{Path: "photos"})
+		isIncomplete := func(one problem.Silence) bool { return one.Incomplete }
+		ctx, silent := problem.WithSilences(a.Ctx())
+		_, err := a.ListFiles(ctx, fileapi.ListFiles{Path: "photos"})
 		a.Check(err)
 		if gaps := silent(); len(gaps) != 1 || slices.ContainsFunc(gaps, isIncomplete) {
 			a.T.Errorf("the newest directory has the gaps %+v", gaps)
 		}
-		ctx, silent = control.WithSilences(a.Ctx())
-		_, err = a.FileVersions(ctx, control.FileRequest{Path: "photos/one"})
+		ctx, silent = problem.WithSilences(a.Ctx())
+		_, err = a.FileVersions(ctx, fileapi.FileRequest{Path: "photos/one"})
 		a.Check(err)
 		if gaps := silent(); !slices.ContainsFunc(gaps, isIncomplete) {
 			a.T.Errorf("the versions have the gaps %+v", gaps)
@@ -83,16 +85,16 @@ func TestFile_ListsSayWhetherAGapMatters(t *testing.T) {
 func TestFile_PlaceWithoutReplicaIsNoGap(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		b.EraseReplicas()
-		_, err := a.RestoredFile(control.RestoreFile{Path: "photos/never"})
-		meshtest.WantCode(a.T, err, control.CodeFileNotFound)
+		_, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/never"})
+		meshtest.WantCode(a.T, err, problem.CodeFileNotFound)
 	})
 }
 
 // wantExcusedGap checks that the versions of a path name a pool as not searched, and still count as complete.
 func wantExcusedGap(m *meshtest.Member, path, pool string) {
 	m.T.Helper()
-	ctx, silent := control.WithSilences(m.Ctx())
-	_, err := m.FileVersions(ctx, control.FileRequest{Path: path})
+	ctx, silent := problem.WithSilences(m.Ctx())
+	_, err := m.FileVersions(ctx, fileapi.FileRequest{Path: path})
 	m.Check(err)
 	if gaps := silent(); len(gaps) != 1 || gaps[0].Pool != pool || gaps[0].Incomplete {
 		m.T.Errorf("the versions of %s have the gaps %+v", path, gaps)
@@ -105,8 +107,8 @@ func TestFile_PlaceOfArchivedTaskIsOnlyNamed(t *testing.T) {
 		a.Check(err)
 		wantExcusedGap(a, "photos/draft", "tank")
 		wantNewestFile(a, "photos/draft", "", "0")
-		_, err = a.RestoredFile(control.RestoreFile{Path: "photos/later"})
-		meshtest.WantError(a.T, err, control.CodePeerUnreachable, "not every place", "nas-b")
+		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/later"})
+		meshtest.WantError(a.T, err, problem.CodePeerUnreachable, "not every place", "nas-b")
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -26,7 +27,7 @@ func BenchmarkFileVersions(b *testing.B) {
 	}
 	awaitPruned(f)
 	for b.Loop() {
-		if got := len(lab.Items[control.FileVersion](f.A, "file", "versions", "photos/note")); got != *benchSnapshots {
+		if got := len(lab.Items[fileapi.FileVersion](f.A, "file", "versions", "photos/note")); got != *benchSnapshots {
 			b.Fatalf("found %d versions", got)
 		}
 	}
@@ -39,8 +40,8 @@ func BenchmarkFileFirstPage(b *testing.B) {
 	f.Commit(`mv dir moved`)
 	awaitPruned(f)
 	for b.Loop() {
-		page, err := control.Call(b.Context(), f.A.Client, control.RouteFileList, control.ListFiles{Path: "photos/dir"})
-		if err != nil || len(page.Value.Entries) != min(control.DefaultFilePage, *benchEntries) {
+		page, err := control.Call(b.Context(), f.A.Client, control.RouteFileList, fileapi.ListFiles{Path: "photos/dir"})
+		if err != nil || len(page.Value.Entries) != min(fileapi.DefaultFilePage, *benchEntries) {
 			b.Fatalf("listed %d entries, %v", len(page.Value.Entries), err)
 		}
 	}
@@ -78,7 +79,7 @@ func BenchmarkFileMemory(b *testing.B) {
 	}
 	b.SetBytes(*benchMiB * 2 << 20)
 	for b.Loop() {
-		req := control.RestoreFile{Path: "photos/large", Overwrite: true}
+		req := fileapi.RestoreFile{Path: "photos/large", Overwrite: true}
 		if result, err := control.Call(b.Context(), f.A.Client, control.RouteFileRestore, req); err != nil || !result.Value.Done {
 			b.Fatalf("restore: %+v, %v", result.Value, err)
 		}

@@ -16,7 +16,8 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
 )
@@ -31,9 +32,9 @@ func awaitPruned(f *lab.FileLab) {
 }
 
 // restoreFile runs file restore and returns its result.
-func restoreFile(a *lab.Appliance, args ...string) control.FileRestore {
+func restoreFile(a *lab.Appliance, args ...string) fileapi.FileRestore {
 	a.T.Helper()
-	var answer struct{ Item control.FileRestore }
+	var answer struct{ Item fileapi.FileRestore }
 	if err := json.Unmarshal([]byte(a.Must(append([]string{"file", "restore", "--json"}, args...)...)), &answer); err != nil {
 		a.T.Fatal(err)
 	}
@@ -89,9 +90,9 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	wantRows(a, changes, "snapshot", "diff", "photos", first, "latest")
 	wantRows(a, changes, "snapshot", "diff", "photos", first)
 
-	a.Refuses(control.ExitConflict, "--overwrite", "file", "restore", "photos/note", "--at", first)
-	a.Refuses(control.ExitNotFound, "range from", "file", "restore", "photos/note", "--at", "3 days ago")
-	a.Refuses(control.ExitNotFound, "no snapshot from yesterday or earlier", "snapshot", "diff", "photos", "yesterday")
+	a.Refuses(problem.ExitConflict, "--overwrite", "file", "restore", "photos/note", "--at", first)
+	a.Refuses(problem.ExitNotFound, "range from", "file", "restore", "photos/note", "--at", "3 days ago")
+	a.Refuses(problem.ExitNotFound, "no snapshot from yesterday or earlier", "snapshot", "diff", "photos", "yesterday")
 	a.Must("file", "restore", "photos/note", "--at", first, "--overwrite", "--dry-run")
 	f.WantText("note", "two\n")
 	restoreFile(a, "photos/note", "--at", first, "--overwrite")
@@ -107,7 +108,7 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 
 	a.Kill(syscall.SIGTERM)
 	wantRows(b, []string{third, first}, "file", "versions", "photos/note")
-	b.Refuses(control.ExitUsage, "--to", "file", "restore", "photos/note")
+	b.Refuses(problem.ExitUsage, "--to", "file", "restore", "photos/note")
 	restoreFile(b, `photos@nas-a/dir/caf\xe9`, "--to", f.Share+"/from-target")
 	f.WantText("from-target", "latin\n")
 
@@ -122,13 +123,13 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	f.WantText("from", "two\n")
 
 	f.Shell(`ln -s dir link; chown -h 7 link`)
-	b.Refuses(control.ExitConflict, "symbolic link", "file", "restore", "photos/note", "--from-disk", disk, "--to", f.Share+"/link/")
+	b.Refuses(problem.ExitConflict, "symbolic link", "file", "restore", "photos/note", "--from-disk", disk, "--to", f.Share+"/link/")
 
 	export := t.TempDir()
 	lab.MustRun(t, "mount", "--bind", f.Share, export)
 	t.Cleanup(func() { lab.MustRun(t, "umount", export) })
 	a.Start()
-	if out, notes, code := a.Run("file", "versions", export+"/note"); code != control.ExitFailure || !strings.Contains(out, third) ||
+	if out, notes, code := a.Run("file", "versions", export+"/note"); code != problem.ExitFailure || !strings.Contains(out, third) ||
 		!strings.Contains(notes, "nas-b: pool tank was not searched") {
 		t.Errorf("with the target offline, versions printed:\n%s%s", out, notes)
 	}
@@ -193,7 +194,7 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 	small := btrfstest.NewPool(t, btrfstest.PoolOptions{Size: lab.PoolSize}).Path()
 	lab.MustRun(t, "bash", "-ec", `cd "$0"; echo live >1; btrfs quota enable .; btrfs qgroup limit 2M .; sync -f .`, small)
 	for _, name := range []string{"photos/dir/1", "photos/dir"} {
-		f.B.Refuses(control.ExitTransfer, "not enough space",
+		f.B.Refuses(problem.ExitTransfer, "not enough space",
 			"file", "restore", name, "--from-disk", f.B.Pool.Path(), "--to", small+"/", "--overwrite")
 		lab.MustRun(t, "bash", "-ec", `cd "$0"; ls -A; test "$(ls -A)" = 1; test "$(cat 1)" = live`, small)
 	}
@@ -206,7 +207,7 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 	f.Shell(`cd dir; sha256sum -c ../sums; test 1 -ef 3; echo live >2`)
 
 	btrfstest.Corrupt(t, f.A.Pool, []byte("damage in file 2"))
-	f.A.Refuses(control.ExitFailure, "no copy of photos/dir", "file", "restore", "photos/dir", "--overwrite")
+	f.A.Refuses(problem.ExitFailure, "no copy of photos/dir", "file", "restore", "photos/dir", "--overwrite")
 	f.WantText("dir/2", "live\n")
 	f.Shell(`test "$(ls -A dir | xargs)" = "1 2 3"`)
 	if err := downloadFile(f.A, "photos/dir", "", discardBody); !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -223,7 +224,7 @@ func TestFile_NamesReleasedTargetAsNotSearched(t *testing.T) {
 	f.B.StartRelease(lab.Release07e4518)
 	lab.Pair(f.A, f.B)
 	f.Commit(`echo one >note`)
-	f.A.Refuses(control.ExitUnreachable, "nas-b: pool tank was not searched: its version", "file", "versions", "photos/other")
+	f.A.Refuses(problem.ExitUnreachable, "nas-b: pool tank was not searched: its version", "file", "versions", "photos/other")
 	lab.WantIncrement(t, f.A, f.B, "photos-nas-b", f.Share)
 }
 

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -28,7 +30,7 @@ func TestFileTest_FailureStandsUntilItsFilePasses(t *testing.T) {
 	}
 
 	f.CorruptReplica("b.bin", 2<<20)
-	f.A.Refuses(control.ExitFailure, "b.bin", "file", "test", "photos/b.bin")
+	f.A.Refuses(problem.ExitFailure, "b.bin", "file", "test", "photos/b.bin")
 	f.A.AwaitWarning("restore.test_failed")
 	f.A.Must("file", "test", "photos/a.txt")
 	if hasSuccess() {
@@ -82,7 +84,7 @@ func TestFileRestore_ContinuesAfterCrash(t *testing.T) {
 	f.A.Must("appliance", "limit", "nas-b", "2M")
 	var client sync.WaitGroup
 	client.Go(func() {
-		_, _ = control.Call(t.Context(), f.A.Client, control.RouteFileRestore, control.RestoreFile{Path: "photos/large"}) // it is cut off
+		_, _ = control.Call(t.Context(), f.A.Client, control.RouteFileRestore, fileapi.RestoreFile{Path: "photos/large"}) // it is cut off
 	})
 	f.A.Eventually(lab.Patience, "2 MiB have arrived", func() bool {
 		kept, _ := filepath.Glob(f.Share + "/.btrmesh-restore-kept-*/*")

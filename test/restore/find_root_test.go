@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -30,15 +31,15 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 	wantRows(b, []string{"photos@nas-a/taxes/Tax return 2025.pdf"}, "file", "find", "2025 tax", "--from", b.Pool.Path())
 	wantRows(a, nil, "file", "find", "photos", "2025 tax") // one pattern in one share
 	wantRows(a, nil, "file", "find", "no such words")
-	a.Refuses(control.ExitNotFound, "fotos", "file", "find", "fotos", "return")
-	a.Refuses(control.ExitNotFound, "share_not_found", "file", "find", "2025", "tax", "--json")
-	a.Refuses(control.ExitUsage, "needs DIR", "file", "ls")
+	a.Refuses(problem.ExitNotFound, "fotos", "file", "find", "fotos", "return")
+	a.Refuses(problem.ExitNotFound, "share_not_found", "file", "find", "2025", "tax", "--json")
+	a.Refuses(problem.ExitUsage, "needs DIR", "file", "ls")
 
 	wantRows(a, []string{"photos/album/b", found[0]}, "file", "ls", "--deleted")
 	if out := a.Must("restore", "photos", "--since", "yesterday", "--dry-run"); !strings.Contains(out, "memo to "+f.Share+"/taxes/memo") {
 		t.Errorf("the dry run does not name the moved file:\n%s", out)
 	}
-	a.Refuses(control.ExitUsage, "excludes --overwrite", "restore", "photos", "--skip-moved", "--overwrite")
+	a.Refuses(problem.ExitUsage, "excludes --overwrite", "restore", "photos", "--skip-moved", "--overwrite")
 	a.Must("restore", "photos", "--since", "yesterday", "--skip-moved")
 	f.WantText("album/b", "b\n")
 	f.WantText("taxes/Tax return 2025.pdf", "25\n")
@@ -47,7 +48,7 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 	b.Kill(syscall.SIGTERM)
 	out, notes, code := a.Run("file", "find", "memo")
 	namesGap := strings.Contains(notes, "nas-b: pool tank was not searched")
-	if code != control.ExitFailure || !strings.Contains(out, "photos/taxes/memo") || !namesGap {
+	if code != problem.ExitFailure || !strings.Contains(out, "photos/taxes/memo") || !namesGap {
 		t.Errorf("with the target offline, find exits with %d and prints:\n%s%s", code, out, notes)
 	}
 }
@@ -72,7 +73,7 @@ func TestFileFind_ListsTheFilesOfAPartlyMovedFolder(t *testing.T) {
 	a, _ := newGapLab(t, "btrfs subvolume create photos; mkdir photos/garden; echo 1 >photos/garden/a; echo 22 >photos/garden/b")
 	a.InPool("rm photos/garden/b; mv photos/garden photos/yard")
 	wantRows(a, []string{"photos/garden/a", "photos/garden/b"}, "file", "find", "garden")
-	a.Refuses(control.ExitNotFound, "searched for both words", "file", "find", "garden", "party")
+	a.Refuses(problem.ExitNotFound, "searched for both words", "file", "find", "garden", "party")
 }
 
 //test:full

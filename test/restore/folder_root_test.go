@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
 )
@@ -122,7 +122,7 @@ func TestFolder_RollbackAndUndoKeepApplicationsIntact(t *testing.T) {
 	f.Shell("diff -r . " + filepath.Join(f.B.Pool.Path(), ".btrmesh/replicas/nas-a/photos/latest/"))
 
 	open("app/db")
-	f.A.Refuses(control.ExitConflict, "files of photos/app are open", "rollback", "photos/app", "--undo", "--yes")
+	f.A.Refuses(problem.ExitConflict, "files of photos/app are open", "rollback", "photos/app", "--undo", "--yes")
 }
 
 //test:full
@@ -138,7 +138,7 @@ func TestFolder_RollbackRecreatesItsSubvolumesAndSendsLittle(t *testing.T) {
 	}
 	f.Shell("btrfs subvolume delete srv/app/data; rm -r srv")
 	f.A.Must("task", "run", "photos-nas-b", "--wait")
-	f.A.Refuses(control.ExitUsage, "rollback photos/srv/app/data", "rollback", "photos/srv/app/data/d", "--to", good, "--yes")
+	f.A.Refuses(problem.ExitUsage, "rollback photos/srv/app/data", "rollback", "photos/srv/app/data/d", "--to", good, "--yes")
 	f.A.Must("rollback", "photos/srv/app", "--to", good, "--yes")
 	f.WantText("srv/app/data/f", "good")
 	f.A.Must("sync")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -98,8 +99,8 @@ func TestRollbackFolder_FetchesASnapshotThatOnlyTheTargetHas(t *testing.T) {
 func TestRollbackFolder_ResumesAfterACrash(t *testing.T) {
 	withFolders(t, func(a, _ *meshtest.Member, good string) {
 		a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Nth: 1, Bytes: 1, Err: syscall.ENOSPC})
-		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/app"}, To: good}), control.CodeRestoreIncomplete)
-		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/wiki"}, To: good}), control.CodeOperationRunning)
+		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/app"}, To: good}), problem.CodeRestoreIncomplete)
+		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/wiki"}, To: good}), problem.CodeOperationRunning)
 		names, err := a.Fake.RecordNames()
 		a.Check(err)
 		for _, name := range names {
@@ -141,18 +142,18 @@ func TestRollbackFolder_ReversesNoAlarmOfTheShare(t *testing.T) {
 func TestRollbackFolder_RefusesBadInput(t *testing.T) {
 	withFolders(t, func(a, _ *meshtest.Member, good string) {
 		for names, code := range map[string]string{
-			"photos/typo":            control.CodeFileNotFound,
-			"photos/one":             control.CodeFileNotFound,
-			"typo/app":               control.CodeShareNotFound,
-			"photos/app photos/wiki": control.CodeUsage,
-			"photos/app photos/raw":  control.CodeUsage,
+			"photos/typo":            problem.CodeFileNotFound,
+			"photos/one":             problem.CodeFileNotFound,
+			"typo/app":               problem.CodeShareNotFound,
+			"photos/app photos/wiki": problem.CodeUsage,
+			"photos/app photos/raw":  problem.CodeUsage,
 		} {
 			a.WantRefusal(a.TryRollback(control.Rollback{Shares: strings.Fields(names), To: good}), code)
 		}
-		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/app"}, BeforeAlarm: true}), control.CodeUsage)
+		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/app"}, BeforeAlarm: true}), problem.CodeUsage)
 		a.WantExactly("photos", map[string]string{"one": "bad", "app/db": "bad", "app/plugin": "bad", "wiki/page": "bad"})
 		a.RollBack("photos", good)
-		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/app"}, Undo: true}), control.CodeSnapshotNotFound)
+		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos/app"}, Undo: true}), problem.CodeSnapshotNotFound)
 		a.WantFile("photos", "one", "good")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
@@ -251,7 +252,7 @@ func TestRollback_StopsForAnOpenWriter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Refuses(control.ExitConflict, "open for writing", "rollback", "photos", "--to", good, "--yes")
+	a.Refuses(problem.ExitConflict, "open for writing", "rollback", "photos", "--to", good, "--yes")
 	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}

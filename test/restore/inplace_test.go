@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -73,7 +74,7 @@ func stopTwice(a *meshtest.Member) {
 	stopHalfWay(a, good)
 	time.Sleep(time.Minute)
 	a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Err: syscall.ENOSPC})
-	a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos"}, Resume: true}), control.CodeRestoreIncomplete)
+	a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos"}, Resume: true}), problem.CodeRestoreIncomplete)
 	time.Sleep(time.Minute)
 }
 
@@ -81,8 +82,8 @@ func TestSnapshotCreate_DoesNotSendAHalfRestoredState(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		stopTwice(a)
 		_, err := a.CreateSnapshot(a.Ctx(), control.CreateSnapshot{Share: "photos"})
-		if err == nil || control.AsError(err).Code != control.CodeShareInUse {
-			a.T.Errorf("the snapshot ended with %v, want %s", err, control.CodeShareInUse)
+		if err == nil || problem.AsError(err).Code != problem.CodeShareInUse {
+			a.T.Errorf("the snapshot ended with %v, want %s", err, problem.CodeShareInUse)
 		}
 	})
 }
@@ -108,7 +109,7 @@ func TestRollback_RefusesTheFormerNameOfAShare(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		good := meshtest.SpoilTree(a)
 		a.Check(a.Fake.RenameShare("photos", "pictures"))
-		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: good}), control.CodeShareNotFound)
+		a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: good}), problem.CodeShareNotFound)
 		a.RollBack("pictures", good)
 		a.WantFile("pictures/raw", "two", "good")
 	})
@@ -119,7 +120,7 @@ func TestFailover_HintsAtPromoteIfTheNameIsTaken(t *testing.T) {
 		b.NewShare("docs", map[string]string{"letter": "own"})
 		a.Crash()
 		done := b.TryFailover(a)
-		b.WantRefusal(done, control.CodeShareExists)
+		b.WantRefusal(done, problem.CodeShareExists)
 		const want = "to use another name: sudo btrmesh replica promote docs@nas-a --as docs-2"
 		if hints := done.Error.Hints; len(hints) != 1 || hints[0] != want {
 			b.T.Errorf("the hints are %q, want %q", hints, want)

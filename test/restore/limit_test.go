@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/digest"
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
 	"btrmesh/test/support/meshtest"
@@ -56,7 +57,7 @@ func withEachLimit(t *testing.T, use func(a, b *meshtest.Member, task string) fu
 // loseLarge leaves the large file only on the target, and returns the name of its snapshot.
 func loseLarge(m *meshtest.Member) string {
 	m.T.Helper()
-	list, err := m.FileSnapshots(m.Ctx(), control.FileRequest{Path: "photos"})
+	list, err := m.FileSnapshots(m.Ctx(), fileapi.FileRequest{Path: "photos"})
 	m.Check(err)
 	m.Write("photos", map[string]string{"large": "lost"})
 	m.Churn("photos", 3)
@@ -68,7 +69,7 @@ func TestFileRestore_ObeysLimits(t *testing.T) {
 	withEachLimit(t, func(a, _ *meshtest.Member, _ string) func() {
 		snapshot := loseLarge(a)
 		return func() {
-			if got, err := a.RestoredFile(control.RestoreFile{Path: "photos/large", At: snapshot}); err != nil || got != meshtest.Blob(1, limitedSize) {
+			if got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/large", At: snapshot}); err != nil || got != meshtest.Blob(1, limitedSize) {
 				a.T.Errorf("read %d other bytes, %v", len(got), err)
 			}
 		}
@@ -129,7 +130,7 @@ func TestRepair_ObeysLimits(t *testing.T) {
 }
 
 func TestRestore_LiftsOnlyItsOwnLimits(t *testing.T) {
-	lifted := control.Bandwidth{NoLimit: true}
+	lifted := fileapi.Bandwidth{NoLimit: true}
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.Write("photos", map[string]string{"large": meshtest.Blob(1, limitedSize)})
 		time.Sleep(time.Minute)
@@ -148,7 +149,7 @@ func TestRestore_LiftsOnlyItsOwnLimits(t *testing.T) {
 			}
 		}
 		restoreFile := func() {
-			got, err := a.RestoredFile(control.RestoreFile{Path: "photos/large", At: snapshot, Bandwidth: lifted})
+			got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/large", At: snapshot, Bandwidth: lifted})
 			if err != nil || got != meshtest.Blob(1, limitedSize) {
 				f.T.Errorf("read %d other bytes, %v", len(got), err)
 			}

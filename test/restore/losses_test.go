@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -43,7 +44,7 @@ func TestRecover_AdoptsANewDataDiskOnlyWithConsent(t *testing.T) {
 		if plan := previewOf(a, everything); len(plan.Adopts) != 1 || len(plan.Shares) != 3 || len(plan.Gaps) > 0 {
 			a.T.Fatalf("the plan is %+v", plan)
 		}
-		meshtest.WantError(a.T, a.TryRecover(everything).Error, control.CodeRunFailed, "consent", "recover --yes")
+		meshtest.WantError(a.T, a.TryRecover(everything).Error, problem.CodeRunFailed, "consent", "recover --yes")
 		if a.Volume.Owner != "" {
 			a.T.Error("the disk was claimed")
 		}
@@ -63,7 +64,7 @@ func TestRecover_RestoresADeletedShareOnlyByName(t *testing.T) {
 		a.DeleteShares("docs")
 		a.MustRecover(everything)
 		a.WantNoShare("docs")
-		meshtest.WantError(a.T, a.TryRecover(only("dogs")).Error, control.CodeShareNotFound, "dogs")
+		meshtest.WantError(a.T, a.TryRecover(only("dogs")).Error, problem.CodeShareNotFound, "dogs")
 		for range 2 {
 			a.MustRecover(only("docs"))
 			a.WantFile("docs", "letter", "good")
@@ -170,12 +171,12 @@ func TestRecover_NeverCopiesTheShareThatHasALostName(t *testing.T) {
 			withSuccessor(t, func(b, c *meshtest.Member, _ meshtest.Vault) {
 				c.NewShare("photos", files)
 				mounted := c.SubvolumeOf("photos")
-				meshtest.WantError(c.T, c.TryRecover(only("photos/raw")).Error, control.CodeUsage, "recover photos")
+				meshtest.WantError(c.T, c.TryRecover(only("photos/raw")).Error, problem.CodeUsage, "recover photos")
 				c.MustRecover(only("docs"))
 				b.Cluster.Advance(20 * time.Minute)
 				b.WantFile(b.NewestPath("photos@nas-c"), "one", "good")
 				if files != nil {
-					meshtest.WantError(c.T, c.TryRecover(everything).Error, control.CodeRunFailed, "move its files away")
+					meshtest.WantError(c.T, c.TryRecover(everything).Error, problem.CodeRunFailed, "move its files away")
 					c.WantExactly("photos", files)
 					c.Check(c.Fake.RemoveFile("photos", "profile"))
 				}
@@ -241,7 +242,7 @@ func TestRecover_KeepsFilesThatAreSavedInAnEmptyShareMeanwhile(t *testing.T) {
 		b.Volume.Slow(20)
 		saved := map[string]string{"draft": "new"}
 		time.AfterFunc(3*time.Second, func() { c.Write("photos", saved) })
-		meshtest.WantError(c.T, c.TryRecover(only("photos")).Error, control.CodeRunFailed, "files were saved")
+		meshtest.WantError(c.T, c.TryRecover(only("photos")).Error, problem.CodeRunFailed, "files were saved")
 		c.WantExactly("photos", saved)
 	})
 }

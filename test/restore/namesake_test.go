@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -26,10 +27,10 @@ func withMovedShare(t *testing.T, test func(a, b *meshtest.Member)) {
 	})
 }
 
-func wantOnlyHint(m *meshtest.Member, req control.RestoreFile, hint string) {
+func wantOnlyHint(m *meshtest.Member, req fileapi.RestoreFile, hint string) {
 	m.T.Helper()
-	err := m.RestoreFile(m.Ctx(), req, func(control.FileRestore) error { return nil })
-	if err == nil || !slices.Equal(control.AsError(err).Hints, []string{hint}) {
+	err := m.RestoreFile(m.Ctx(), req, func(fileapi.FileRestore) error { return nil })
+	if err == nil || !slices.Equal(problem.AsError(err).Hints, []string{hint}) {
 		m.T.Errorf("%+v ends with %#v; want the hint %q", req, err, hint)
 	}
 }
@@ -37,21 +38,21 @@ func wantOnlyHint(m *meshtest.Member, req control.RestoreFile, hint string) {
 func TestFile_NamesEarlierShareOfTheSameName(t *testing.T) {
 	withMovedShare(t, func(a, b *meshtest.Member) {
 		const restore = "sudo btrmesh restore tank:photos/"
-		wantOnlyHint(a, control.RestoreFile{Path: "usb:photos/old", To: "/tmp/"}, restore+"old --to /tmp/")
-		_, err := a.FindFiles(a.Ctx(), control.FindFiles{Path: "usb:photos", Pattern: "old"})
-		meshtest.WantError(a.T, err, control.CodeSnapshotNotFound, "sudo btrmesh file find tank:photos old")
+		wantOnlyHint(a, fileapi.RestoreFile{Path: "usb:photos/old", To: "/tmp/"}, restore+"old --to /tmp/")
+		_, err := a.FindFiles(a.Ctx(), fileapi.FindFiles{Path: "usb:photos", Pattern: "old"})
+		meshtest.WantError(a.T, err, problem.CodeSnapshotNotFound, "sudo btrmesh file find tank:photos old")
 
 		a.Add("usb:photos", b, 60)
 		time.Sleep(time.Minute)
-		found, err := a.FindFiles(a.Ctx(), control.FindFiles{Path: "usb:photos", Pattern: "old"})
+		found, err := a.FindFiles(a.Ctx(), fileapi.FindFiles{Path: "usb:photos", Pattern: "old"})
 		a.Check(err)
 		if len(found.Entries) > 0 || found.Namesake != "tank:photos" {
 			a.T.Errorf("found %+v", found)
 		}
-		wantOnlyHint(a, control.RestoreFile{Path: "usb:photos/gone/old"}, restore+"gone/old --to "+found.LiveDir+"/")
-		dry := control.RestoreFile{Path: "usb:photos/old", At: "latest", To: "/tmp/", Dry: control.Dry{DryRun: true}}
+		wantOnlyHint(a, fileapi.RestoreFile{Path: "usb:photos/gone/old"}, restore+"gone/old --to "+found.LiveDir+"/")
+		dry := fileapi.RestoreFile{Path: "usb:photos/old", At: "latest", To: "/tmp/", DryRun: true}
 		wantOnlyHint(a, dry, restore+"old --at latest --to /tmp/ --dry-run")
-		wantOnlyHint(a, control.RestoreFile{Path: "usb:photos/never"}, "sudo btrmesh file find usb:photos never")
+		wantOnlyHint(a, fileapi.RestoreFile{Path: "usb:photos/never"}, "sudo btrmesh file find usb:photos never")
 		wantNewestFile(a, "tank:photos/old", "", "0")
 	})
 }

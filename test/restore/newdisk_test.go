@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -15,7 +16,7 @@ var quickStartShares = []string{"docs", "photos", "photos/raw"}
 
 func wantStored(m *meshtest.Member, path, at, want string) {
 	m.T.Helper()
-	if got, err := m.RestoredFile(control.RestoreFile{Path: path, At: at}); err != nil || got != want {
+	if got, err := m.RestoredFile(fileapi.RestoreFile{Path: path, At: at}); err != nil || got != want {
 		m.T.Errorf("%s at %q is %q (%v), want %q", path, at, got, err, want)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
@@ -19,7 +21,7 @@ const year = 365 * 24 * time.Hour
 
 func wantNewestFile(m *meshtest.Member, path, at, want string) {
 	m.T.Helper()
-	if got, err := m.RestoredFile(control.RestoreFile{Path: path, At: at}); err != nil || got != want {
+	if got, err := m.RestoredFile(fileapi.RestoreFile{Path: path, At: at}); err != nil || got != want {
 		m.T.Errorf("%s: %s at %q contains %q, %v; want %q", m.Name, path, at, got, err, want)
 	}
 }
@@ -255,7 +257,7 @@ func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 		if shown := strings.Join(say.Style{}.Recovery(plan), "\n"); !strings.Contains(shown, "everything: copy all to any 2") {
 			f.T.Errorf("the plan does not show the policy:\n%s", shown)
 		}
-		meshtest.WantCode(f.T, d.RecoverAll(), control.CodeRunFailed)
+		meshtest.WantCode(f.T, d.RecoverAll(), problem.CodeRunFailed)
 		f.Advance(5 * time.Minute)
 		d.WantTasks("photos-nas-b photos-nas-c")
 
@@ -323,12 +325,12 @@ func TestRestore_NeverReturnsKnownDamageWithSuccess(t *testing.T) {
 		meshtest.WantCode(f.T, err, "snapshot_damaged")
 		b.WantNoShare("copy")
 		b.WantNoShare("photos")
-		_, err = a.RestoredFile(control.RestoreFile{Path: "photos/one"})
-		meshtest.WantCode(f.T, err, control.CodeFileUnreadable)
+		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/one"})
+		meshtest.WantCode(f.T, err, problem.CodeFileUnreadable)
 		wantNewestFile(a, "photos/two", "", "2")
 
 		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{
-			Replica: "photos@nas-a", As: "copy", Tolerance: control.Tolerance{SkipDamaged: true},
+			Replica: "photos@nas-a", As: "copy", Tolerance: fileapi.Tolerance{SkipDamaged: true},
 		})
 		meshtest.WantError(f.T, err, "restore_incomplete", "skipped: one")
 		b.WantFile("copy", "two", "2")

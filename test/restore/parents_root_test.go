@@ -5,7 +5,7 @@ package restore
 import (
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 )
 
@@ -20,8 +20,8 @@ func TestRestoreTask_RecreatesTheDirectoriesAboveADeletedPart(t *testing.T) {
 	a.InPool(`btrfs subvolume delete photos/dir/p/q photos/dir/p; rmdir photos/dir`)
 
 	const outer = "photos-dir-p-nas-b"
-	a.Refuses(control.ExitUsage, outer+" --as photos/dir/p", "task", "restore", "photos-dir-p-q-nas-b", "--as", "photos/dir/p/q")
-	a.Refuses(control.ExitUsage, "parent directory", "task", "restore", outer, "--as", "photos/dir/other")
+	a.Refuses(problem.ExitUsage, outer+" --as photos/dir/p", "task", "restore", "photos-dir-p-q-nas-b", "--as", "photos/dir/p/q")
+	a.Refuses(problem.ExitUsage, "parent directory", "task", "restore", outer, "--as", "photos/dir/other")
 	a.Must("task", "restore", outer, "--as", "photos/dir/p", "--dry-run")
 	a.InPool(`test ! -e photos/dir`)
 	a.Must("task", "restore", outer, "--as", "photos/dir/p")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -184,7 +185,7 @@ func TestPromote_RefusesOrWarnsDuringHandoverOfAPart(t *testing.T) {
 		a.Check(err)
 		time.Sleep(time.Minute)
 		_, err = b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
-		meshtest.WantError(f.T, err, control.CodeShareInUse, "raw", "on nas-a: sudo btrmesh task handover photos-nas-b")
+		meshtest.WantError(f.T, err, problem.CodeShareInUse, "raw", "on nas-a: sudo btrmesh task handover photos-nas-b")
 		b.WantNoShare("photos")
 
 		a.Crash()

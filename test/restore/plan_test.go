@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/test/support/meshtest"
@@ -80,14 +81,14 @@ func withPlanBed(t *testing.T, isStandIn bool, test func(*planBed)) {
 // planResult is what every restoring command returns.
 type planResult struct {
 	plan *control.RestorePlan
-	err  *control.Error
+	err  *problem.Error
 }
 
 func resultOf(plan *control.RestorePlan, err error) planResult {
 	if err == nil {
 		return planResult{plan: plan}
 	}
-	return planResult{plan, control.AsError(err)}
+	return planResult{plan, problem.AsError(err)}
 }
 
 func ended(o control.Operation) planResult { return planResult{o.Restore, o.Error} }
@@ -193,7 +194,7 @@ func findingsOf(plan *control.RestorePlan) planFindings {
 	return planFindings{
 		alarm: root.Alarm, damage: root.Damage, newerWork: root.NewerWork, noRoom: !plan.Space[0].Fits(),
 		missing: plan.Parts[1].Action == control.PartMissing,
-		unasked: slices.ContainsFunc(plan.Gaps, func(gap control.Silence) bool { return gap.Appliance == "nas-c" }),
+		unasked: slices.ContainsFunc(plan.Gaps, func(gap problem.Silence) bool { return gap.Appliance == "nas-c" }),
 	}
 }
 
@@ -285,7 +286,7 @@ func (c restoringCommand) check(bed *planBed, m *meshtest.Member, want planFindi
 		c.checkPlan(t, result, want)
 	}
 	mustFail := want.missing || want.noRoom || (want.damage && c.isTest)
-	mayBeIncomplete := want.unasked && done.err != nil && done.err.Code == control.CodeRestoreIncomplete
+	mayBeIncomplete := want.unasked && done.err != nil && done.err.Code == problem.CodeRestoreIncomplete
 	if mustFail != (done.err != nil) && !mayBeIncomplete {
 		t.Fatalf("the command ended with %v", done.err)
 	}
@@ -313,7 +314,7 @@ func (c restoringCommand) checkPlan(t *testing.T, result planResult, want planFi
 	t.Helper()
 	plan := result.plan
 	if plan == nil { // a refusal has to name the finding instead
-		text := cmp.Or(result.err, &control.Error{}).Text()
+		text := cmp.Or(result.err, &problem.Error{}).Text()
 		isNamed := (want.missing && strings.Contains(text, "raw")) || (want.noRoom && strings.Contains(text, "tank"))
 		if !isNamed {
 			t.Fatalf("no plan: %s", text)

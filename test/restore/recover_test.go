@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
 	"btrmesh/test/support/btrfstest"
@@ -22,7 +23,7 @@ func withLostSource(t *testing.T, test func(f *meshtest.Cluster, b, c, d *meshte
 		a.Set("photos-nas-b", `{"every_seconds":7200,"limit_bytes_per_second":1000000}`)
 		a.EditEachMinute(2, 2)
 		_, err := f.Nodes[1].ReplaceAppliance(a.Ctx(), control.ReplaceAppliance{Appliance: "nas-a", Successor: "nas-d"})
-		meshtest.WantCode(f.T, err, control.CodeUsage)
+		meshtest.WantCode(f.T, err, problem.CodeUsage)
 		a.Halt()
 		time.Sleep(time.Minute)
 		test(f, f.Nodes[1], f.Nodes[2], f.Nodes[3])
@@ -58,12 +59,12 @@ func TestRecover_ContinuesAfterFailuresAndOverwritesNothing(t *testing.T) {
 	withLostSource(t, func(f *meshtest.Cluster, b, c, d *meshtest.Member) {
 		c.Replace("nas-a", d)
 		d.NewShare("photos", map[string]string{"mine": "1"})
-		meshtest.WantCode(f.T, d.RecoverAll(), control.CodeRunFailed)
+		meshtest.WantCode(f.T, d.RecoverAll(), problem.CodeRunFailed)
 		d.WantFile("photos", "mine", "1")
 		d.Check(d.Fake.RenameShare("photos", "other"))
 
 		d.Fake.Inject(meshtest.Fault(btrfstest.OpHoldSnapshot)) // after the share was created
-		meshtest.WantCode(f.T, d.RecoverAll(), control.CodeRunFailed)
+		meshtest.WantCode(f.T, d.RecoverAll(), problem.CodeRunFailed)
 		d.Crash()
 		d.Start()
 		d.Check(d.RecoverAll())
@@ -302,7 +303,7 @@ func TestRecover_NeverSubstitutesTheChosenPool(t *testing.T) {
 				return nil
 			})
 		}
-		meshtest.WantError(f.T, recoverInto("tank"), control.CodeRunFailed, "pool tank holds its replica")
+		meshtest.WantError(f.T, recoverInto("tank"), problem.CodeRunFailed, "pool tank holds its replica")
 		if files, err := b.USB.Fake.Files("photos"); err == nil {
 			f.T.Fatalf("the pool usb has photos with %q", files)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/stream/wire"
@@ -73,7 +74,7 @@ func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
 			d.T.Errorf("the warnings are %+v", warnings)
 		}
 		_, err := d.EnableTask(d.Ctx(), control.TaskRequest{Task: "photos-nas-c"})
-		meshtest.WantError(d.T, err, control.CodeTaskDisabled, hint)
+		meshtest.WantError(d.T, err, problem.CodeTaskDisabled, hint)
 		for _, enabled := range []bool{false, true} {
 			_, err := d.EditPolicy(d.Ctx(), control.SetPolicy{Name: "old", Enabled: &enabled})
 			d.Check(err)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -169,8 +170,8 @@ func TestRollback_StopsForAnImageThatTheKernelHolds(t *testing.T) {
 	mount := t.TempDir()
 	lab.MustRun(t, "mount", "-o", "loop", filepath.Join(share, "disk.img"), mount)
 	t.Cleanup(func() { lab.MustRun(t, "umount", mount) })
-	a.Refuses(control.ExitConflict, "disk.img", "rollback", "photos", "--to", good, "--yes")
+	a.Refuses(problem.ExitConflict, "disk.img", "rollback", "photos", "--to", good, "--yes")
 	for _, name := range []string{"photos/disk.img", "photos"} {
-		a.Refuses(control.ExitConflict, "disk.img is open", "restore", name, "--at", good, "--overwrite")
+		a.Refuses(problem.ExitConflict, "disk.img is open", "restore", name, "--at", good, "--overwrite")
 	}
 }

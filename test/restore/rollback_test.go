@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -150,11 +151,11 @@ func TestRollback_ChangesNothingIfOneShareIsRefused(t *testing.T) {
 	}{
 		"open writer": {func(a *meshtest.Member) {
 			a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpCheckIdle, Nth: 2, Err: &btrfs.InUseError{By: []string{"postgres (812)"}}})
-		}, control.CodeShareInUse},
+		}, problem.CodeShareInUse},
 		"root file system": {func(a *meshtest.Member) {
 			a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpCheckIdle, Err: &btrfs.RootFileSystemError{}})
-		}, control.CodeShareInUse},
-		"handed over": {func(a *meshtest.Member) { a.MustHandOver("photos-raw-nas-b") }, control.CodeShareHandedOver},
+		}, problem.CodeShareInUse},
+		"handed over": {func(a *meshtest.Member) { a.MustHandOver("photos-raw-nas-b") }, problem.CodeShareHandedOver},
 	} {
 		t.Run(name, func(t *testing.T) {
 			meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
@@ -183,7 +184,7 @@ func TestRollback_UsesAnIntactCopyOfADamagedSnapshot(t *testing.T) {
 func stopHalfWay(a *meshtest.Member, good string) {
 	a.T.Helper()
 	a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Nth: 2, Err: syscall.ENOSPC})
-	a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: good}), control.CodeRestoreIncomplete)
+	a.WantRefusal(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: good}), problem.CodeRestoreIncomplete)
 	a.WantFile("photos", "one", "good")
 	a.WantFile("photos/raw", "two", "bad")
 }
@@ -281,7 +282,7 @@ func TestRollback_BeforeAlarmReturnsOnlyTheAttackedSubvolumes(t *testing.T) {
 		a.NewShare("docs", meshtest.NumberedFiles(0, 50, "good"))
 		a.Write("photos/raw", meshtest.NumberedFiles(0, 50, "good"))
 		a.Cluster.Advance(11 * time.Minute)
-		a.WantRefusal(a.TryRollback(control.Rollback{BeforeAlarm: true}), control.CodeSnapshotNotFound)
+		a.WantRefusal(a.TryRollback(control.Rollback{BeforeAlarm: true}), problem.CodeSnapshotNotFound)
 		a.Write("docs", meshtest.NumberedFiles(0, 50, "encrypted"))
 		a.Write("photos/raw", meshtest.NumberedFiles(0, 50, "encrypted"))
 		time.Sleep(time.Hour)

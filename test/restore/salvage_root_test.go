@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
@@ -30,7 +31,7 @@ const filesWithOneBad = `mkdir dir; for n in {1..19}; do echo $n >dir/$n; done; 
 // wantSalvaged checks that a restore of filesWithOneBad fails with a list, and has every other file.
 func wantSalvaged(a *lab.Appliance, as string, args ...string) {
 	a.T.Helper()
-	a.Refuses(control.ExitFailure, "skipped: dir/10bad", append(args, "--skip-damaged", "--allow-missing")...)
+	a.Refuses(problem.ExitFailure, "skipped: dir/10bad", append(args, "--skip-damaged", "--allow-missing")...)
 	a.InPool(`cd ` + as + `; sha256sum --quiet -c sums; test ! -e dir/10bad; test ! -e link; touch cache/usable`)
 }
 
@@ -50,7 +51,7 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 		}},
 	} {
 		for as, args := range commands {
-			at.Refuses(control.ExitFailure, "--skip-damaged", append(args, "--allow-missing")...)
+			at.Refuses(problem.ExitFailure, "--skip-damaged", append(args, "--allow-missing")...)
 			at.InPool("test ! -e " + as)
 			wantSalvaged(at, as, args...)
 		}
@@ -60,7 +61,7 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 
 	// A failed transfer leaves a mark, so status does not suggest the same command again.
 	restore := []string{"task", "restore", "photos-nas-b", "--as", "by-task"}
-	a.Refuses(control.ExitFailure, "--skip-damaged", append(restore, "--allow-missing")...)
+	a.Refuses(problem.ExitFailure, "--skip-damaged", append(restore, "--allow-missing")...)
 	a.Eventually(lab.Patience, "status suggests --skip-damaged", func() bool {
 		status, _, _ := a.Run("status")
 		return strings.Contains(status, "task restore photos-nas-b --as photos --skip-damaged")
@@ -82,7 +83,7 @@ func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 	lab.MustRun(t, "mount", "-o", "remount,nodatasum", b.Pool.Path())
 	f.Commit(filesWithOneBad + `; yes "damage in this file" | head -c 20000 >>dir/10bad`)
 	btrfstest.CorruptAt(t, b.Pool, filepath.Join(b.Newest("nas-a", "photos"), "dir/10bad"), 1<<20)
-	b.Refuses(control.ExitFailure, "dir/10bad", "replica", "verify", "photos@nas-a", "--deep")
+	b.Refuses(problem.ExitFailure, "dir/10bad", "replica", "verify", "photos@nas-a", "--deep")
 	loseShare(a, "photos/cache", "photos")
 
 	for at, commands := range map[*lab.Appliance]map[string][]string{
@@ -98,7 +99,7 @@ func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 		},
 	} {
 		for as, args := range commands {
-			at.Refuses(control.ExitFailure, "damaged: dir/10bad", append(args, "--allow-missing")...)
+			at.Refuses(problem.ExitFailure, "damaged: dir/10bad", append(args, "--allow-missing")...)
 			at.InPool("test ! -e " + as)
 			wantSalvaged(at, as, args...)
 		}
@@ -146,8 +147,8 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 		btrfs -q subvolume create share; btrfs -q subvolume create share/inner`)
 	b.Start()
 	a.Kill(syscall.SIGTERM)
-	b.Refuses(control.ExitFailure, "missing: dir/raw/year", "replica", "restore", "photos@nas-a", "--as", "lacking")
-	b.Refuses(control.ExitFailure, "missing: dir/raw/year",
+	b.Refuses(problem.ExitFailure, "missing: dir/raw/year", "replica", "restore", "photos@nas-a", "--as", "lacking")
+	b.Refuses(problem.ExitFailure, "missing: dir/raw/year",
 		"file", "restore", "photos@nas-a", "--to", filepath.Join(b.Pool.Path(), "lacking"))
 	b.InPool(`test ! -e lacking; test ! -e .btrmesh/incoming/assembly-left`)
 	b.Must("replica", "restore", "photos@nas-a", "--as", "lacking", "--allow-missing")
@@ -176,7 +177,7 @@ func TestRestore_FetchesFromEachRelease(t *testing.T) {
 			loseShare(a, "photos/raw", "photos")
 			a.WantRestored("second", "task", "restore", "photos-nas-b")
 			a.WantRestored("first", "task", "restore", "photos-nas-b", "--snapshot", names[0])
-			a.Refuses(control.ExitNotFound, names[0], "task", "restore", "photos-nas-b", "--snapshot", "20010101T000000Z", "--as", "none")
+			a.Refuses(problem.ExitNotFound, names[0], "task", "restore", "photos-nas-b", "--snapshot", "20010101T000000Z", "--as", "none")
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -76,10 +77,10 @@ func TestRestoreTask_ComparesAnExistingPart(t *testing.T) {
 		part := control.RestoreTask{Task: "photos/raw", Snapshot: first, As: "copy/raw"}
 		a.Check(a.RestoreFromTask(part))
 		a.WantTree("copy", "1")
-		meshtest.WantCode(f.T, a.RestoreFromTask(control.RestoreTask{Task: "photos/raw", As: "copy/raw"}), control.CodeShareExists)
+		meshtest.WantCode(f.T, a.RestoreFromTask(control.RestoreTask{Task: "photos/raw", As: "copy/raw"}), problem.CodeShareExists)
 
 		a.Write("copy/raw/2026", map[string]string{"version": "edited"})
-		meshtest.WantCode(f.T, a.RestoreFromTask(part), control.CodeShareExists)
+		meshtest.WantCode(f.T, a.RestoreFromTask(part), problem.CodeShareExists)
 		a.WantFile("copy/raw/2026", "version", "edited")
 	})
 }
@@ -91,7 +92,7 @@ func TestRestore_WarnsOfPartThatNeverHadATask(t *testing.T) {
 		meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
 			a.Add("photos", b, 60)
 			time.Sleep(time.Minute)
-			b.WantRefusal(b.TryFailover(a), control.CodePartMissing)
+			b.WantRefusal(b.TryFailover(a), problem.CodePartMissing)
 			if end := b.Verify(control.VerifyReplica{Deep: true, Restored: true}); end.Error != nil || !strings.Contains(end.Warning, "raw") {
 				b.T.Errorf("the test restore ended with %v and the warning %q", end.Error, end.Warning)
 			}
@@ -113,8 +114,8 @@ func TestPromote_RefusesWithoutPartThatIsCopiedElsewhere(t *testing.T) {
 		a.Add("photos/raw", c, meshtest.Daily)
 		time.Sleep(time.Minute)
 		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
-		meshtest.WantCode(b.T, err, control.CodePartMissing)
-		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodePartMissing, "raw")
+		meshtest.WantCode(b.T, err, problem.CodePartMissing)
+		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodePartMissing, "raw")
 	})
 }
 
@@ -129,9 +130,9 @@ func TestRestore_ContinuesPastPartWhosePathIsOccupied(t *testing.T) {
 				a.Add(share, b, 60)
 			}
 			time.Sleep(3 * time.Minute)
-			b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodeRestoreIncomplete)
+			b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodeRestoreIncomplete)
 			on, _, err := restore(a, b, "photos", "copy")
-			meshtest.WantError(on.T, err, control.CodeRestoreIncomplete, "raw")
+			meshtest.WantError(on.T, err, problem.CodeRestoreIncomplete, "raw")
 			on.WantFile("copy", "raw", "file")
 			on.WantFile("copy/scans", "page", "1")
 		})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -51,7 +52,7 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 		a.WantSynced()
 		a.SwapDisk()
 		swap(r.Usb2, r.Usb1)
-		meshtest.WantError(a.T, recoverOntoNewDisk(a), control.CodeRestoreIncomplete, "usb2")
+		meshtest.WantError(a.T, recoverOntoNewDisk(a), problem.CodeRestoreIncomplete, "usb2")
 		swap(r.Usb1, r.Usb2)
 		a.WantSynced()
 		a.WantCondition(codeNewerWork, true)
@@ -65,7 +66,7 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 			words := strings.Fields(c.Hints[len(c.Hints)-2]) // the last one gives up the disk
 			request := control.AcknowledgeReplica{Replica: words[4], Snapshot: words[5]}
 			_, err := a.AcknowledgeReplica(a.Ctx(), request)
-			meshtest.WantError(a.T, err, control.CodePoolAbsent, "usb2")
+			meshtest.WantError(a.T, err, problem.CodePoolAbsent, "usb2")
 			requests = append(requests, request)
 		}
 		if len(requests) != len(shares) {

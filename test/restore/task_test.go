@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/meshtest"
@@ -46,9 +47,9 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 		if err != nil || len(then) != len(first) {
 			t.Errorf("restored: %q, %v, want %q", then, err, first)
 		}
-		meshtest.WantCode(t, a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}), control.CodeShareExists)
+		meshtest.WantCode(t, a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}), problem.CodeShareExists)
 		err = a.RestoreFromTask(control.RestoreTask{Task: task, As: "x", Snapshot: "20010101T000000Z"})
-		if none, ok := errors.AsType[*control.Error](err); !ok || none.Code != control.CodeSnapshotNotFound ||
+		if none, ok := errors.AsType[*problem.Error](err); !ok || none.Code != problem.CodeSnapshotNotFound ||
 			len(none.Facts) != len(b.Committed(a, "photos")) || !slices.Contains(none.Facts, old) {
 			t.Errorf("for an unknown snapshot: %+v", err)
 		}

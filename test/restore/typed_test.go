@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -28,13 +30,13 @@ func TestFind_MatchesNamesAsTheyAreTyped(t *testing.T) {
 		a.WantSynced()
 		for name, patterns := range typed {
 			for _, pattern := range patterns {
-				found, err := a.FindFiles(a.Ctx(), control.FindFiles{Path: "docs", Pattern: pattern})
+				found, err := a.FindFiles(a.Ctx(), fileapi.FindFiles{Path: "docs", Pattern: pattern})
 				if err != nil || len(found.Entries) != 1 {
 					a.T.Errorf("%q finds %+v: %v", pattern, found.Entries, err)
 					continue
 				}
 				listed := found.Entries[0].Path
-				content, err := a.RestoredFile(control.RestoreFile{Path: "docs/" + listed})
+				content, err := a.RestoredFile(fileapi.RestoreFile{Path: "docs/" + listed})
 				if content != name || strings.Contains(listed, "\u202e") {
 					a.T.Errorf("%q finds %q, which has %q: %v", pattern, listed, content, err)
 				}
@@ -47,7 +49,7 @@ func TestRollback_ReadsDatesAsTheyAreTyped(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.Write("docs", map[string]string{"letter": "bad"})
 		e := a.TryRollback(control.Rollback{Shares: []string{"docs"}, To: "01/02/2000"}).Error
-		if e == nil || e.Code != control.CodeSnapshotNotFound || !strings.Contains(strings.Join(e.Facts, " "), "day and month") {
+		if e == nil || e.Code != problem.CodeSnapshotNotFound || !strings.Contains(strings.Join(e.Facts, " "), "day and month") {
 			a.T.Errorf("an ambiguous date gives %+v", e)
 		}
 		a.RollBack("docs", time.Now().AddDate(0, 0, 1).Format("02.01.2006"))

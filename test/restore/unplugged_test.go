@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -58,16 +59,16 @@ func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
 		if gaps := previewOf(a, everything).Gaps; len(gaps) != 1 || gaps[0].Pool != "usb" {
 			a.T.Errorf("the plan has the gaps %+v", gaps)
 		}
-		meshtest.WantError(a.T, recoverOntoNewDisk(a), control.CodeRunFailed, asksForDisk, "to continue: sudo btrmesh recover")
+		meshtest.WantError(a.T, recoverOntoNewDisk(a), problem.CodeRunFailed, asksForDisk, "to continue: sudo btrmesh recover")
 		restore := control.RestoreTask{Task: diskTask, As: "photos"}
-		meshtest.WantError(a.T, a.RestoreFromTask(restore), control.CodePoolAbsent, "pool adopt tank") // the recovery has changed nothing
+		meshtest.WantError(a.T, a.RestoreFromTask(restore), problem.CodePoolAbsent, "pool adopt tank") // the recovery has changed nothing
 		_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 		a.Check(err)
-		meshtest.WantError(a.T, a.RestoreFromTask(restore), control.CodePeerUnreachable, asksForDisk)
+		meshtest.WantError(a.T, a.RestoreFromTask(restore), problem.CodePeerUnreachable, asksForDisk)
 		rollback := control.Rollback{Shares: []string{"photos"}, To: "latest"}
-		meshtest.WantError(a.T, a.TryRollback(rollback).Error, control.CodePeerUnreachable, asksForDisk)
+		meshtest.WantError(a.T, a.TryRollback(rollback).Error, problem.CodePeerUnreachable, asksForDisk)
 		a.WantNoShare("photos")
-		ctx, silences := control.WithSilences(a.Ctx())
+		ctx, silences := problem.WithSilences(a.Ctx())
 		_, err = a.Snapshots(ctx, control.ListSnapshots{Share: "photos"})
 		a.Check(err)
 		if silent := silences(); len(silent) != 1 || silent[0].Pool != "usb" {
@@ -114,7 +115,7 @@ func TestUnpluggedDisk_RecoveryFailsIfItHasNewerWork(t *testing.T) {
 		a.Trigger(diskTask, false)
 		a.USB.Unmount(fs.ErrNotExist)
 		a.SwapDisk()
-		meshtest.WantError(a.T, recoverOntoNewDisk(a), control.CodeRestoreIncomplete, asksForDisk)
+		meshtest.WantError(a.T, recoverOntoNewDisk(a), problem.CodeRestoreIncomplete, asksForDisk)
 		a.WantTree("photos", "1")
 
 		plugBack(a)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -77,7 +78,7 @@ func (f *filing) checkRetention() {
 func (f *filing) checkRestore() {
 	const restored = "restored"
 	name := f.pick(f.snapshotNames())
-	req := control.RestoreTask{Task: f.taskOf(filedShare), Snapshot: name, As: restored, Tolerance: control.Tolerance{AllowMissing: true}}
+	req := control.RestoreTask{Task: f.taskOf(filedShare), Snapshot: name, As: restored, Tolerance: fileapi.Tolerance{AllowMissing: true}}
 	var result control.Operation
 	f.Check(f.RestoreTask(f.Ctx(), req, func(o control.Operation) error {
 		result = o

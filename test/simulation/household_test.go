@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -141,7 +142,7 @@ func (h *household) wantPromisedHistory() {
 	var ages []int // in days
 	for _, snap := range stored {
 		taken := int(snap.Taken.Sub(h.began.Add(-time.Minute)) / day)
-		diary, err := h.A.RestoredFile(control.RestoreFile{Path: "docs/diary", At: snap.Dir})
+		diary, err := h.A.RestoredFile(fileapi.RestoreFile{Path: "docs/diary", At: snap.Dir})
 		if err == nil && (diary == diaryOf(taken) || diary == diaryOf(taken-1)) {
 			ages = append(ages, h.day-taken)
 		}

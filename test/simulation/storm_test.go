@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/btrfstest"
@@ -255,7 +256,7 @@ func (o *owners) verify() {
 			return nil
 		})
 		o.note("%s verifies %s: %v, %v", m.Name, r, err, end.Error)
-		if end.Error != nil && end.Error.Code == control.CodeReplicaDamaged {
+		if end.Error != nil && end.Error.Code == problem.CodeReplicaDamaged {
 			o.T.Errorf("%s of %s: %v", r, m.Name, end.Error)
 		}
 	}

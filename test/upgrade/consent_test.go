@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/meshtest"
@@ -83,7 +84,7 @@ func TestUpgrade_DoesNotWidenAGrant(t *testing.T) {
 				upgrade(b, firstStart[origin])
 
 				if origin != "nested" {
-					meshtest.WantCode(a.T, add("photos/big"), control.CodeNotGranted)
+					meshtest.WantCode(a.T, add("photos/big"), problem.CodeNotGranted)
 				}
 				a.Write("photos/raw", map[string]string{"negative": "2"})
 				time.Sleep(2 * time.Minute)

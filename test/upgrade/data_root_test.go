@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/btrfstest"
@@ -107,7 +108,7 @@ func writeMarkedHistory(a *lab.Appliance, holders ...*lab.Appliance) (h markedHi
 	for _, holder := range holders {
 		holder.Must("snapshot", "pin", "photos@nas-a", h.attacked) // keeps its change counts visible
 		btrfstest.CorruptAt(a.T, holder.Pool, filepath.Join(holder.Newest("nas-a", "music"), "song"), 0)
-		if out, diag, code := holder.Run("replica", "verify", "music@nas-a", "--deep"); code == control.ExitOK {
+		if out, diag, code := holder.Run("replica", "verify", "music@nas-a", "--deep"); code == problem.ExitOK {
 			a.T.Fatalf("%s: verification missed the damage: %s%s", holder.Name, out, diag)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/s3test"
@@ -23,7 +24,7 @@ func wantStateRefused(m *meshtest.Member, open control.AddVault, asOf string) {
 	m.T.Helper()
 	open.AsOf = asOf
 	for _, open.DryRun = range []bool{true, false} {
-		if _, err := m.AddVault(m.Ctx(), open); err == nil || control.AsError(err).Code != control.CodeVaultNotFound {
+		if _, err := m.AddVault(m.Ctx(), open); err == nil || problem.AsError(err).Code != problem.CodeVaultNotFound {
 			m.T.Errorf("dry run %t: the error is %v", open.DryRun, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/s3test"
@@ -25,7 +26,7 @@ func TestBucket_RecoversAsOfATimeAfterEverythingWasDeleted(t *testing.T) {
 
 		open := control.AddVault{Location: add.Location, Credentials: add.Credentials, Key: add.Key, MustExist: true, TakeOver: true}
 		_, err := spare.AddVault(spare.Ctx(), open)
-		meshtest.WantCode(a.T, err, control.CodeVaultNotFound)
+		meshtest.WantCode(a.T, err, problem.CodeVaultNotFound)
 		open.AsOf = before
 		_, err = spare.AddVault(spare.Ctx(), open)
 		spare.Check(err)
@@ -130,6 +131,6 @@ func TestBucket_DeniedAccessNamesWhatToCheck(t *testing.T) {
 	meshtest.WithBucket(t, s3test.Options{}, func(_, spare *meshtest.Member, server *s3test.Fake, add control.AddVault) {
 		server.Inject(s3test.Refuse(http.StatusForbidden, "AccessDenied", "Access Denied"))
 		_, err := spare.AddVault(spare.Ctx(), add)
-		meshtest.WantError(spare.T, err, control.CodePoolAbsent, "denied access", "the bucket's policy")
+		meshtest.WantError(spare.T, err, problem.CodePoolAbsent, "denied access", "the bucket's policy")
 	})
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/s3test"
@@ -119,7 +121,7 @@ func TestVault_KeepsWhatIsLeftOfAPinnedSnapshotThatDisappeared(t *testing.T) {
 		if got := a.Vault("usb").DamagedSnapshots; got != 1 {
 			a.T.Errorf("the vault has %d damaged snapshots, want the one whose data is gone", got)
 		}
-		if got, err := a.RestoredFile(control.RestoreFile{Path: "photos/dir/deep", At: pinned}); got != "good" {
+		if got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/dir/deep", At: pinned}); got != "good" {
 			a.T.Errorf("an intact file of the damaged snapshot contains %q, %v", got, err)
 		}
 	})
@@ -132,7 +134,7 @@ func TestVault_KeepsItsKeyWhenItsSettingsAreUnreadable(t *testing.T) {
 		a.Start()
 		a.WantCondition("pool.gone", true)
 		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: filepath.Join(a.T.TempDir(), "typo")})
-		meshtest.WantCode(a.T, err, control.CodeVaultNotFound)
+		meshtest.WantCode(a.T, err, problem.CodeVaultNotFound)
 		_, err = a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: v.Dir})
 		a.Check(err)
 		time.Sleep(time.Minute)
@@ -156,8 +158,8 @@ func TestVault_UnpluggedDiskIsNamedAsTheCause(t *testing.T) {
 		unplug(a.T, v)
 		time.Sleep(time.Minute)
 		_, err := a.Snapshots(a.Ctx(), control.ListSnapshots{Share: "photos@nas-a:vault/usb"})
-		if control.AsError(err).Code != control.CodePoolAbsent {
-			a.T.Errorf("listing the snapshots in the vault: %v; want %s", err, control.CodePoolAbsent)
+		if problem.AsError(err).Code != problem.CodePoolAbsent {
+			a.T.Errorf("listing the snapshots in the vault: %v; want %s", err, problem.CodePoolAbsent)
 		}
 		checks, err := a.Doctor(a.Ctx(), control.DoctorRequest{Only: "vaults"})
 		if err != nil || len(checks) != 1 || checks[0].Result == control.CheckOK {

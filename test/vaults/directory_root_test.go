@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/repo"
@@ -38,8 +38,8 @@ func TestVault_MemoryIsNoCopy(t *testing.T) {
 	a.Start()
 	host.Start()
 	for dir, reason := range map[string]string{memory + "/new": "in memory", a.Pool.Path() + "/.btrmesh": "reserved"} {
-		a.Refuses(control.ExitConflict, reason, "vault", "add", "usb", dir, "--dry-run")
-		a.Refuses(control.ExitConflict, reason, "vault", "host", dir, "--name", "guest", "--quota", "1G", "--dry-run")
+		a.Refuses(problem.ExitConflict, reason, "vault", "add", "usb", dir, "--dry-run")
+		a.Refuses(problem.ExitConflict, reason, "vault", "host", dir, "--name", "guest", "--quota", "1G", "--dry-run")
 	}
 
 	a.Must("vault", "add", "usb", disk+"/own", "--key-file", filepath.Join(a.Dir, "key"))

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -58,7 +59,7 @@ func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 		a.Check(err)
 		time.Sleep(time.Minute)
 
-		if got, err := a.RestoredFile(control.RestoreFile{Path: "photos/one"}); err != nil || got != "work" {
+		if got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/one"}); err != nil || got != "work" {
 			a.T.Errorf("the restored file has %q, %v", got, err)
 		}
 		var last control.Operation

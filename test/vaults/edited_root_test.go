@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -26,10 +27,10 @@ func TestRestic_EditedOutFileIsNotTakenForDeleted(t *testing.T) {
 			}
 			a.WantFile("photos", "dir/deep", "good")
 		}
-		diff, err := a.DiffSnapshots(a.Ctx(), control.DiffSnapshots{Path: "photos", From: "latest", To: u.first})
+		diff, err := a.DiffSnapshots(a.Ctx(), fileapi.DiffSnapshots{Path: "photos", From: "latest", To: u.first})
 		a.Check(err)
 		for _, change := range diff.Changes {
-			if change.Change == control.FileDeleted {
+			if change.Change == fileapi.FileDeleted {
 				a.T.Errorf("%s counts as deleted", change.Path)
 			}
 		}
@@ -59,7 +60,7 @@ func TestRestic_EditIsNoMassChange(t *testing.T) {
 func TestRestic_FirstRestoreAfterRewriteAndPruneSucceeds(t *testing.T) {
 	for name, restore := range map[string]func(a *meshtest.Member, snapshot string){
 		"file": func(a *meshtest.Member, snapshot string) {
-			if got, err := a.RestoredFile(control.RestoreFile{Path: "photos/one", At: snapshot}); err != nil || got != "good" {
+			if got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/one", At: snapshot}); err != nil || got != "good" {
 				a.T.Errorf("restored %q: %v", got, err)
 			}
 		},

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/s3test"
@@ -103,7 +105,7 @@ func TestEvidence_FailedReadCountsUntilACheckDisprovesIt(t *testing.T) {
 			a.Verify(control.VerifyReplica{Deep: true, Restored: true})
 		},
 		"file": func(a *meshtest.Member, _ control.AddVault) {
-			_, _ = a.RestoredFile(control.RestoreFile{Path: "photos@nas-a/one"})
+			_, _ = a.RestoredFile(fileapi.RestoreFile{Path: "photos@nas-a/one"})
 		},
 	}
 	faults := map[string]s3test.Fault{
@@ -219,10 +221,10 @@ func TestAddVault_RefusesStorageThatCannotWork(t *testing.T) {
 		for method, want := range map[string]string{http.MethodPut: "to write", http.MethodGet: "to read", http.MethodDelete: "to delete"} {
 			server.Inject(s3test.When(func(r *http.Request) bool { return r.Method == method && path.Base(r.URL.Path) != "config" }, accessDenied))
 			_, err := a.AddVault(a.Ctx(), add)
-			meshtest.WantError(a.T, err, control.CodePoolAbsent, want)
+			meshtest.WantError(a.T, err, problem.CodePoolAbsent, want)
 		}
 		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "cloud", Location: "s3://bucket/path", Credentials: server.Credentials})
-		if err == nil || !strings.Contains(strings.Join(control.AsError(err).Facts, "\n"), "endpoint is missing") {
+		if err == nil || !strings.Contains(strings.Join(problem.AsError(err).Facts, "\n"), "endpoint is missing") {
 			a.T.Errorf("got %v for a bucket without its endpoint", err)
 		}
 		server.Inject(nil)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -92,8 +93,8 @@ func TestGuest_OwnHintFillsTheHostsNewDisk(t *testing.T) {
 		hint := "sudo btrmesh vault add friend " + f.sheet.Location
 		wantHint(f.A, hint)
 		_, err := f.addAgain("other", hosted.Code, hosted.Gateways[0])
-		if err == nil || !slices.ContainsFunc(control.AsError(err).Hints, func(h string) bool { return strings.HasSuffix(h, hint) }) {
-			f.T.Errorf("the code under another name gives %+v", control.AsError(err))
+		if err == nil || !slices.ContainsFunc(problem.AsError(err).Hints, func(h string) bool { return strings.HasSuffix(h, hint) }) {
+			f.T.Errorf("the code under another name gives %+v", problem.AsError(err))
 		}
 		_, err = f.A.AddVault(f.A.Ctx(), control.AddVault{Name: "friend", Location: f.sheet.Location, Dry: control.Dry{DryRun: true}})
 		f.A.Check(err)
@@ -109,7 +110,7 @@ func TestGuest_VaultOutlastsAnUnmountedDisk(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		putBack := f.takeDisk()
 		_, err := f.addAgain("friend", f.sheet.Location, "")
-		meshtest.WantCode(t, err, control.CodePoolAbsent)
+		meshtest.WantCode(t, err, problem.CodePoolAbsent)
 		f.host(1 << 30) // by mistake
 		putBack()
 		f.A.WantShare("photos", "safe", 1)

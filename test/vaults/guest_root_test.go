@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/backendtest"
 	"btrmesh/test/support/lab"
@@ -187,7 +188,7 @@ func TestREST_VaultOnAStockServerRecovers(t *testing.T) {
 		one.Start()
 	}
 	lab.WriteRandom(t, filepath.Join(a.Share("photos"), "video"), 20<<20)
-	a.Refuses(control.ExitConflict, "denied access", "vault", "add", "server", location, "--key-file", key)
+	a.Refuses(problem.ExitConflict, "denied access", "vault", "add", "server", location, "--key-file", key)
 	a.Must("vault", "add", "server", location, "--credentials", login, "--key-file", key)
 	a.Must("protect", "--to", "server", "--every", "1h", "--yes")
 	a.Must("sync")

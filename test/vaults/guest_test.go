@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/vault/backend"
@@ -93,7 +94,7 @@ func TestGuest_SheetRecoversAsOfATimeAfterEverythingWasDeleted(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 
 		_, err := spare.AddVault(spare.Ctx(), f.sheet)
-		meshtest.WantCode(t, err, control.CodeVaultNotFound)
+		meshtest.WantCode(t, err, problem.CodeVaultNotFound)
 		f.sheet.AsOf = before
 		_, err = spare.AddVault(spare.Ctx(), f.sheet)
 		spare.Check(err)
@@ -103,7 +104,7 @@ func TestGuest_SheetRecoversAsOfATimeAfterEverythingWasDeleted(t *testing.T) {
 
 		f.sheet.AsOf = time.Now().Add(-45 * time.Minute).UTC().Format(time.RFC3339)
 		_, err = spare.AddVault(spare.Ctx(), f.sheet)
-		meshtest.WantCode(t, err, control.CodeShareExists)
+		meshtest.WantCode(t, err, problem.CodeShareExists)
 
 		spare.Write("photos", map[string]string{"one": "new work"})
 		spare.WantSynced()
@@ -137,7 +138,7 @@ func TestGuest_DeletedFilesExpireOnlyByASteadyClock(t *testing.T) {
 			t.Errorf("%d bytes remain after the time for which they are kept", g.UsedBytes)
 		}
 		_, err = f.spare.AddVault(f.spare.Ctx(), f.sheet)
-		meshtest.WantCode(t, err, control.CodeVaultNotFound)
+		meshtest.WantCode(t, err, problem.CodeVaultNotFound)
 	})
 }
 
@@ -218,7 +219,7 @@ func TestGuest_EndedGuestIsRefusedUntilItGetsANewCode(t *testing.T) {
 	withFriend(t, 1<<30, func(f *friends) {
 		a, b := f.A, f.B
 		_, err := b.HostVault(asRoot(b), control.HostVault{Directory: f.dir, QuotaBytes: new(int64(1 << 30))})
-		meshtest.WantCode(t, err, control.CodeVaultExists)
+		meshtest.WantCode(t, err, problem.CodeVaultExists)
 		_, err = b.EndGuest(b.Ctx(), control.EndGuest{Guest: "nas-a"})
 		b.Check(err)
 		a.Write("photos", map[string]string{"one": "changed"})
@@ -263,7 +264,7 @@ func TestGuest_StrangersOpenNothing(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), "no guest with this key") || time.Since(began) > time.Second {
 				t.Fatalf("%s: %v after %s", name, err, time.Since(began))
 			}
-			if text := control.AsError(err).Text(); strings.Contains(text, "typing error") != (req.Key != "") {
+			if text := problem.AsError(err).Text(); strings.Contains(text, "typing error") != (req.Key != "") {
 				t.Errorf("%s: %s", name, text)
 			}
 		}
@@ -306,16 +307,16 @@ func TestHostVault_RefusesBadInput(t *testing.T) {
 			req  control.HostVault
 			code string
 		}{
-			"relative":       {control.HostVault{Directory: "guests/a", QuotaBytes: quota}, control.CodeUsage},
-			"no quota":       {control.HostVault{Directory: filepath.Join(top, "a")}, control.CodeUsage},
-			"negative keep":  {control.HostVault{Directory: filepath.Join(top, "a"), QuotaBytes: quota, MinKeepSeconds: new(int64(-1))}, control.CodeUsage},
-			"bad name":       {control.HostVault{Directory: filepath.Join(top, "a b"), QuotaBytes: quota}, control.CodeBadName},
-			"taken name":     {control.HostVault{Directory: filepath.Join(top, "a"), Name: "first", QuotaBytes: quota}, control.CodeNameTaken},
-			"other files":    {control.HostVault{Directory: filepath.Dir(top), Name: "a", QuotaBytes: quota}, control.CodeBadDestination},
-			"inside a guest": {control.HostVault{Directory: filepath.Join(top, "first", "data"), QuotaBytes: quota}, control.CodeBadDestination},
-			"unmounted pool": {control.HostVault{Directory: "/no-such-pool/guests/a", QuotaBytes: quota}, control.CodePoolAbsent},
+			"relative":       {control.HostVault{Directory: "guests/a", QuotaBytes: quota}, problem.CodeUsage},
+			"no quota":       {control.HostVault{Directory: filepath.Join(top, "a")}, problem.CodeUsage},
+			"negative keep":  {control.HostVault{Directory: filepath.Join(top, "a"), QuotaBytes: quota, MinKeepSeconds: new(int64(-1))}, problem.CodeUsage},
+			"bad name":       {control.HostVault{Directory: filepath.Join(top, "a b"), QuotaBytes: quota}, problem.CodeBadName},
+			"taken name":     {control.HostVault{Directory: filepath.Join(top, "a"), Name: "first", QuotaBytes: quota}, problem.CodeNameTaken},
+			"other files":    {control.HostVault{Directory: filepath.Dir(top), Name: "a", QuotaBytes: quota}, problem.CodeBadDestination},
+			"inside a guest": {control.HostVault{Directory: filepath.Join(top, "first", "data"), QuotaBytes: quota}, problem.CodeBadDestination},
+			"unmounted pool": {control.HostVault{Directory: "/no-such-pool/guests/a", QuotaBytes: quota}, problem.CodePoolAbsent},
 		} {
-			if _, err := b.HostVault(asRoot(b), c.req); err == nil || control.AsError(err).Code != c.code {
+			if _, err := b.HostVault(asRoot(b), c.req); err == nil || problem.AsError(err).Code != c.code {
 				t.Errorf("%s: %v, want %s", name, err, c.code)
 			}
 		}

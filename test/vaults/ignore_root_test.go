@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -157,7 +158,7 @@ func besidePool(t *testing.T, release func(*lab.Appliance)) (a ignoring, b *lab.
 	b = l.Nodes[1]
 	release(b)
 	lab.Pair(a.Appliance, b)
-	a.Refuses(control.ExitUsage, "share convert", "protect", "--to", "nas-b", "--ignore", "*.iso", "--yes")
+	a.Refuses(problem.ExitUsage, "share convert", "protect", "--to", "nas-b", "--ignore", "*.iso", "--yes")
 	a.Must("protect", "--to", "nas-b", "--every", "1h", "--keep-target", "1", "--yes")
 	a.protect()
 	a.Must("sync")
@@ -234,7 +235,7 @@ func TestIgnore_LocalSnapshotsOfADeletedShareStay(t *testing.T) {
 	a.protect()
 	a.Must("sync")
 	a.InPool("btrfs subvolume delete photos/raw photos")
-	a.Refuses(control.ExitUsage, "only copy", "task", "disable", "photos-box", "--release", "--yes")
+	a.Refuses(problem.ExitUsage, "only copy", "task", "disable", "photos-box", "--release", "--yes")
 	a.Must("task", "restore", "photos-box", "--as", "photos")
 	a.WantInPool("photos/big.iso", "old")
 }

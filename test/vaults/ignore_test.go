@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -148,7 +149,7 @@ func TestIgnore_AppliesToATaskFromTheWebForm(t *testing.T) {
 		a.ReplaceDisk()
 		a.MustRecover(control.RecoveryScope{})
 		a.WantFile("work", "letter", "good")
-		if got, err := a.RestoredFile(control.RestoreFile{Path: "work/setup.iso"}); err == nil {
+		if got, err := a.RestoredFile(fileapi.RestoreFile{Path: "work/setup.iso"}); err == nil {
 			t.Errorf("the vault has the ignored file: %q", got)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/meshtest"
@@ -31,7 +32,7 @@ func wantOpens(t *testing.T, v meshtest.Vault, want bool) {
 func TestRekey_OldSheetWorksUntilTheNewOneIsConfirmed(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, old meshtest.Vault) {
 		_, err := a.RekeyVault(a.Ctx(), control.RekeyVault{Vault: "usb", Key: "password"})
-		meshtest.WantCode(a.T, err, control.CodeWrongKey)
+		meshtest.WantCode(a.T, err, problem.CodeWrongKey)
 		change, err := a.RekeyVault(a.Ctx(), control.RekeyVault{Vault: "usb"})
 		a.Check(err)
 		a.Restart()
@@ -48,7 +49,7 @@ func TestRekey_OldSheetWorksUntilTheNewOneIsConfirmed(t *testing.T) {
 		a.WantCondition("vault.harmed", false)
 		a.Halt()
 		_, err = spare.AddVault(spare.Ctx(), control.AddVault{Location: old.Dir, Key: old.Key, MustExist: true, TakeOver: true})
-		if err == nil || !strings.Contains(control.AsError(err).Text(), "newer recovery sheet") {
+		if err == nil || !strings.Contains(problem.AsError(err).Text(), "newer recovery sheet") {
 			a.T.Errorf("the old key gives %v, want a mention of a newer sheet", err)
 		}
 		recoverFrom(spare, meshtest.Vault{Dir: old.Dir, Key: strings.Join(sheet, "\r\n")})

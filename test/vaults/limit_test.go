@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/s3test"
@@ -155,7 +156,7 @@ func TestLimit_IsRecoveredButDoesNotSlowTheRecovery(t *testing.T) {
 		a.Write("photos", map[string]string{"big": content})
 		a.WantSynced()
 		_, err := a.LimitVault(a.Ctx(), control.LimitVault{Vault: "cloud", LimitBytesPerSecond: -1})
-		meshtest.WantCode(t, err, control.CodeBadRate)
+		meshtest.WantCode(t, err, problem.CodeBadRate)
 		limitVault(a, "cloud", limit)
 		time.Sleep(2 * time.Minute)
 		a.Halt()

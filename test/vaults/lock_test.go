@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/s3test"
@@ -64,7 +65,7 @@ func TestVault_UnlockLetsARecoveryStartAtOnce(t *testing.T) {
 		a.Start()
 		time.Sleep(time.Minute)
 		_, err = a.UnlockVault(a.Ctx(), control.UnlockVault{Vault: "usb"})
-		meshtest.WantError(a.T, err, control.CodePoolAbsent, "taken over")
+		meshtest.WantError(a.T, err, problem.CodePoolAbsent, "taken over")
 	})
 }
 
@@ -76,7 +77,7 @@ func TestVault_RecoveryNamesTheLockOfACrashedPruneAndOutlastsIt(t *testing.T) {
 
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		must(a.T, err)
-		meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete, `"nas-a"`, expiry.UTC().Format(time.RFC3339))
+		meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRestoreIncomplete, `"nas-a"`, expiry.UTC().Format(time.RFC3339))
 		if locks := files(a.T, v, "locks/*"); len(left) != 1 || !slices.Contains(locks, left[0]) {
 			a.T.Errorf("the locks are %q, want that of the prune among them: %q", locks, left)
 		}

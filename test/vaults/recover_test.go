@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -44,7 +45,7 @@ func TestVault_RecoversEverythingOnANewAppliance(t *testing.T) {
 func TestVault_HasOnlyOneWriter(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Name: "usb", Location: v.Dir, Key: v.Key})
-		meshtest.WantCode(a.T, err, control.CodeVaultExists)
+		meshtest.WantCode(a.T, err, problem.CodeVaultExists)
 		recoverFrom(spare, v)
 		a.Write("photos", map[string]string{"one": "from the old appliance"})
 		time.Sleep(3 * time.Hour)
@@ -77,7 +78,7 @@ func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		spare.Check(err)
 		a.Cluster.Advance(5 * time.Minute) // the first check deletes the files
-		meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete,
+		meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRestoreIncomplete,
 			"vault/usb was searched, but 2 snapshots in it cannot be read because of damage")
 		spare.WantFile("photos", "one", "good")
 	})
@@ -113,7 +114,7 @@ func TestVault_RestoresSharesWhoseTasksWereArchived(t *testing.T) {
 		skipDays(a, 2)
 		recoverFrom(spare, v)
 		restore := control.RestoreReplica{Replica: "photos", As: "photos", Pool: "missing"}
-		if _, err := spare.RestoreReplica(spare.Ctx(), restore); control.AsError(err).Code != control.CodePoolNotFound {
+		if _, err := spare.RestoreReplica(spare.Ctx(), restore); problem.AsError(err).Code != problem.CodePoolNotFound {
 			a.T.Errorf("restoring into an unknown pool: %v", err)
 		}
 		restore.Pool = ""
@@ -146,7 +147,7 @@ func TestSync_SuggestsThePendingRecovery(t *testing.T) {
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		spare.Check(err)
 		err = spare.Sync(spare.Ctx(), control.SyncShares{}, func(control.Sync) error { return nil })
-		meshtest.WantError(a.T, err, control.CodeTaskNotFound, "sudo btrmesh recover")
+		meshtest.WantError(a.T, err, problem.CodeTaskNotFound, "sudo btrmesh recover")
 	})
 }
 

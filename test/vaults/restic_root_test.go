@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 	"btrmesh/test/support/meshtest"
@@ -260,7 +261,7 @@ func TestRestic_RecoveryNamesAMissingPart(t *testing.T) {
 				a.Halt()
 				u.run(command)
 				wantWarning(a.T, takeOver(spare, u.Vault).Warnings, "no snapshot of photos/raw")
-				meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRunFailed, "--allow-missing")
+				meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRunFailed, "--allow-missing")
 				spare.Check(spare.Recover(spare.Ctx(), control.Recover{AllowMissing: true}, func(control.Operation) error { return nil }))
 				spare.WantExactly("photos", u.want)
 			})
@@ -292,7 +293,7 @@ func TestRestic_CopyToItsOwnRepository(t *testing.T) {
 		other.run("init --repository-version 1")
 		other.run("copy --from-repo", u.Dir, "--from-password-file", u.fileWith(u.Key))
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: other.Dir, Key: other.Key, MustExist: true})
-		meshtest.WantError(a.T, err, control.CodePoolAbsent, "restic migrate upgrade_repo_v2")
+		meshtest.WantError(a.T, err, problem.CodePoolAbsent, "restic migrate upgrade_repo_v2")
 		other.run("migrate upgrade_repo_v2")
 		recoverFrom(spare, other.Vault)
 		spare.WantExactly("photos", u.want)
@@ -308,7 +309,7 @@ func TestRestic_RecoveryFailsIfItPassesOverEverything(t *testing.T) {
 		added, err := spare.AddVault(spare.Ctx(), control.AddVault{Name: "usb", Location: u.Dir, Key: u.Key})
 		spare.Check(err)
 		wantWarning(a.T, added.Warnings, "1 snapshot of other programs")
-		meshtest.WantError(a.T, spare.RecoverAll(), control.CodeRestoreIncomplete, "restic restore")
+		meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRestoreIncomplete, "restic restore")
 	})
 }
 
@@ -331,11 +332,11 @@ func TestRestic_RevokedKeyIsNotPutBack(t *testing.T) {
 				time.Sleep(time.Minute)
 				a.WantShare("photos", "pending", 0)
 				a.Restart()
-				meshtest.WantError(a.T, checkVault(a, "usb", false).Error, control.CodeWrongKey, "no longer opens")
+				meshtest.WantError(a.T, checkVault(a, "usb", false).Error, problem.CodeWrongKey, "no longer opens")
 				wantOpens(a.T, old, false)
 				for _, wrong := range []string{old.Key, "wrong"} {
 					_, err := a.ConfirmVault(a.Ctx(), control.ConfirmVault{Vault: "usb", Key: wrong})
-					meshtest.WantCode(a.T, err, control.CodeWrongKey)
+					meshtest.WantCode(a.T, err, problem.CodeWrongKey)
 				}
 
 				u.Key = password

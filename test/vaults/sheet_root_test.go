@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 	"btrmesh/test/support/s3test"
@@ -88,7 +89,7 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	a.Kill(syscall.SIGTERM)
 
 	r := newSheetReader(t, a, t.TempDir(), vault)
-	r.want(control.ExitNotAllowed, "btrmesh file ls photos --from "+vault, "file", "ls", "photos")
+	r.want(problem.ExitNotAllowed, "btrmesh file ls photos --from "+vault, "file", "ls", "photos")
 	openToAll(t, vault)
 	before := lab.DigestOf(t, vault)
 	r.want(0, "photos/raw@nas-a", "replica", "list")
@@ -105,11 +106,11 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	a.Must("replica", "restore", "photos", "--from", vault, "--key-file", key, "--as", a.Pool.Path()+"/copy")
 	lab.WantSame(t, a.Pool.Path()+"/photos/raw", a.Pool.Path()+"/copy/raw")
 
-	r.want(control.ExitNotFound, "btrmesh file find photos@nas-a typo --from "+vault, "restore", "photos/typo", "--to", ".")
-	r.want(control.ExitNotFound, "photos@nas-a", "file", "ls", "films")
-	r.want(control.ExitUsage, "either", "file", "ls", "photos", "--from-disk", vault)
+	r.want(problem.ExitNotFound, "btrmesh file find photos@nas-a typo --from "+vault, "restore", "photos/typo", "--to", ".")
+	r.want(problem.ExitNotFound, "photos@nas-a", "file", "ls", "films")
+	r.want(problem.ExitUsage, "either", "file", "ls", "photos", "--from-disk", vault)
 	hint := "btrmesh file ls photos --from " + vault + " --deleted"
-	a.Refuses(control.ExitUsage, "need --from", "file", "ls", "photos", "--key-file", key)
+	a.Refuses(problem.ExitUsage, "need --from", "file", "ls", "photos", "--key-file", key)
 	for _, from := range [][]string{{"--from-disk", vault}, {"--from-disk=" + filepath.Dir(vault)}} {
 		cmd := exec.Command(a.Binary, slices.Concat([]string{"file", "ls", "photos"}, from, []string{"--deleted"})...)
 		if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), hint) {
@@ -121,11 +122,11 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	}
 	stranger := r
 	stranger.key = recoverykey.New().Text()
-	stranger.want(control.Errorf(control.CodeWrongKey, "").Exit, "does not open", "file", "ls", "photos")
+	stranger.want(problem.Errorf(problem.CodeWrongKey, "").Exit, "does not open", "file", "ls", "photos")
 	lab.WantDigest(t, "reading", vault, before)
 
 	must(t, os.WriteFile(vault+"/snapshots/"+strings.Repeat("a", 64), []byte("rot"), 0o644))
-	r.want(control.Errorf(control.CodeRestoreIncomplete, "").Exit, "newer version", "restore", "photos/raw/note", "--to", "newest")
+	r.want(problem.Errorf(problem.CodeRestoreIncomplete, "").Exit, "newer version", "restore", "photos/raw/note", "--to", "newest")
 	if got := lab.ReadText(t, r.home+"/newest"); got != "second\n" {
 		t.Errorf("the newest readable version has %q", got)
 	}

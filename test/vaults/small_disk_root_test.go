@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 	"btrmesh/vault/backend"
@@ -26,7 +27,7 @@ func TestVault_DiskThatIsTooSmallForTheFirstCopy(t *testing.T) {
 		}
 	}
 	result, refusal, exit := a.Run("sync")
-	if exit != control.ExitTransfer || !strings.Contains(result+refusal, "the first copy of photos does not fit") {
+	if exit != problem.ExitTransfer || !strings.Contains(result+refusal, "the first copy of photos does not fit") {
 		t.Errorf("sync exits with %d:\n%s%s", exit, result, refusal)
 	}
 	status, warnings, _ := a.Run("status")

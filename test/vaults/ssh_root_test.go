@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/lab"
 	"btrmesh/test/support/ptytest"
 	"btrmesh/test/support/sftptest"
@@ -58,13 +58,13 @@ func TestSSH_FromSetupToRecovery(t *testing.T) {
 	confirmed := slices.Concat(add, []string{"--host-key", server.Fingerprint})
 	startWithPhotos(t, a)
 
-	a.Refuses(control.ExitUsage, "vault add NAME", "protect", "--to", location, "--yes")
-	a.Refuses(control.ExitNotAllowed, server.Fingerprint, add...)
-	converse(t, a, control.Errorf(control.CodeNotConfirmed, "").Exit, []string{"n"}, add...)
+	a.Refuses(problem.ExitUsage, "vault add NAME", "protect", "--to", location, "--yes")
+	a.Refuses(problem.ExitNotAllowed, server.Fingerprint, add...)
+	converse(t, a, problem.Errorf(problem.CodeNotConfirmed, "").Exit, []string{"n"}, add...)
 	_, refusal, _ := a.Run(confirmed...)
 	must(t, server.Authorize(publicKey.FindString(refusal)))
 	converse(t, a, 0, []string{"y"}, add...)
-	a.Refuses(control.ExitNotAllowed, "authorized_keys", "vault", "add", "other", location+"2", "--host-key", server.Fingerprint)
+	a.Refuses(problem.ExitNotAllowed, "authorized_keys", "vault", "add", "other", location+"2", "--host-key", server.Fingerprint)
 	server.CutAfter.Store(1 << 20)
 	a.Must("protect", "--to", "box", "--yes")
 	a.Must("sync")
@@ -79,7 +79,7 @@ func TestSSH_FromSetupToRecovery(t *testing.T) {
 	wantMentions(t, out+diag, replaced, "--host-key FINGERPRINT")
 	out, diag, _ = a.Run("status")
 	wantMentions(t, out+diag, replaced, "--host-key FINGERPRINT")
-	a.Refuses(control.ExitNotAllowed, "instead of", confirmed...)
+	a.Refuses(problem.ExitNotAllowed, "instead of", confirmed...)
 	a.Must(append(add, "--host-key", replaced)...)
 	a.Must("sync")
 	wantMentions(t, a.Must("vault", "sheet", "box"), "Host key      "+replaced)

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
 	"btrmesh/test/support/s3test"
@@ -40,7 +40,7 @@ func TestVault_PrivateCA(t *testing.T) {
 		add := slices.Concat([]string{"vault", "add", "cloud"}, access)
 		startWithPhotos(t, a)
 		a.Refuses(exitUnusable, "--cacert FILE", add...)
-		a.Refuses(control.ExitUsage, "PEM", append(add, "--cacert", home+"/login")...)
+		a.Refuses(problem.ExitUsage, "PEM", append(add, "--cacert", home+"/login")...)
 		a.Must(append(add, "--cacert", home+"/ca")...)
 		a.Must(add...)
 		a.Must("protect", "--to", "cloud", "--yes")
@@ -55,7 +55,7 @@ func TestVault_PrivateCA(t *testing.T) {
 	}
 }
 
-var exitUnusable = control.Errorf(control.CodePoolAbsent, "").Exit
+var exitUnusable = problem.Errorf(problem.CodePoolAbsent, "").Exit
 
 //test:full
 func TestREST_AppendOnlyServerIsRefused(t *testing.T) {

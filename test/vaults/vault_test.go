@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/vault/recoverykey"
@@ -101,7 +103,7 @@ func TestVault_CountsOnlyAfterItsKeyWasEntered(t *testing.T) {
 		a.WantCondition("vault.unconfirmed", true)
 
 		_, err = a.ConfirmVault(a.Ctx(), control.ConfirmVault{Vault: "usb", Key: recoverykey.New().Text()})
-		meshtest.WantCode(a.T, err, control.CodeWrongKey)
+		meshtest.WantCode(a.T, err, problem.CodeWrongKey)
 		a.WantShare("photos", "pending", 0)
 		_, err = a.ConfirmVault(a.Ctx(), control.ConfirmVault{Vault: "usb", Key: strings.ToLower(added.Sheet.Key)})
 		a.Check(err)
@@ -126,17 +128,17 @@ func TestVault_RefusesBadAdditions(t *testing.T) {
 			req  control.AddVault
 			code string
 		}{
-			{spare, control.AddVault{Name: "usb", Location: v.Dir}, control.CodeKeyNeeded},
-			{spare, control.AddVault{Name: "usb", Location: v.Dir, Key: other}, control.CodeWrongKey},
-			{spare, control.AddVault{Name: "usb", Location: empty, Key: "password"}, control.CodeWrongKey},
-			{spare, control.AddVault{Location: empty, Key: v.Key, MustExist: true}, control.CodeVaultNotFound},
-			{spare, control.AddVault{Name: "usb", Location: filepath.Join(empty, "below")}, control.CodePoolAbsent},
-			{spare, control.AddVault{Name: "usb", Location: filepath.Dir(v.Dir)}, control.CodeBadDestination},
-			{spare, control.AddVault{Name: "usb", Location: "relative"}, control.CodeUsage},
-			{spare, control.AddVault{Name: "../usb", Location: empty}, control.CodeBadName},
-			{spare, control.AddVault{Name: "nas-b", Location: empty}, control.CodeNameTaken},
-			{a, control.AddVault{Name: "usb", Location: empty}, control.CodeVaultNotFound},
-			{a, control.AddVault{Name: "second", Location: v.Dir, Key: v.Key}, control.CodeVaultExists},
+			{spare, control.AddVault{Name: "usb", Location: v.Dir}, problem.CodeKeyNeeded},
+			{spare, control.AddVault{Name: "usb", Location: v.Dir, Key: other}, problem.CodeWrongKey},
+			{spare, control.AddVault{Name: "usb", Location: empty, Key: "password"}, problem.CodeWrongKey},
+			{spare, control.AddVault{Location: empty, Key: v.Key, MustExist: true}, problem.CodeVaultNotFound},
+			{spare, control.AddVault{Name: "usb", Location: filepath.Join(empty, "below")}, problem.CodePoolAbsent},
+			{spare, control.AddVault{Name: "usb", Location: filepath.Dir(v.Dir)}, problem.CodeBadDestination},
+			{spare, control.AddVault{Name: "usb", Location: "relative"}, problem.CodeUsage},
+			{spare, control.AddVault{Name: "../usb", Location: empty}, problem.CodeBadName},
+			{spare, control.AddVault{Name: "nas-b", Location: empty}, problem.CodeNameTaken},
+			{a, control.AddVault{Name: "usb", Location: empty}, problem.CodeVaultNotFound},
+			{a, control.AddVault{Name: "second", Location: v.Dir, Key: v.Key}, problem.CodeVaultExists},
 		} {
 			_, err := c.on.AddVault(c.on.Ctx(), c.req)
 			meshtest.WantCode(a.T, err, c.code)
@@ -145,7 +147,7 @@ func TestVault_RefusesBadAdditions(t *testing.T) {
 			a.T.Errorf("a refused request has created %s", empty)
 		}
 		_, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb"})
-		meshtest.WantCode(a.T, err, control.CodePoolInUse)
+		meshtest.WantCode(a.T, err, problem.CodePoolInUse)
 		a.WantShare("photos", "safe", 1)
 	})
 }
@@ -171,7 +173,7 @@ func forgetLocally(a *meshtest.Member) (first string) {
 func TestVault_RestoresWhatOnlyItStillHas(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		first := forgetLocally(a)
-		if got, err := a.RestoredFile(control.RestoreFile{Path: "photos/one", At: first}); got != "good" {
+		if got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/one", At: first}); got != "good" {
 			a.T.Errorf("the file contains %q, %v; want its first content", got, err)
 		}
 		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", Snapshot: first, As: "restored"}))

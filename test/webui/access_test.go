@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -61,7 +62,7 @@ func TestAccess_ReadOnlyVerify(t *testing.T) {
 		b.Volume.CorruptReads(meshtest.Overwrite("secret"))
 		for role, wantName := range map[control.Access]bool{control.Read: false, control.Change: true} {
 			out := b.Request(role, "POST", verify, `{"deep":true}`).Body.String()
-			if !strings.Contains(out, control.CodeReplicaDamaged) || strings.Contains(out, "secret") != wantName {
+			if !strings.Contains(out, problem.CodeReplicaDamaged) || strings.Contains(out, "secret") != wantName {
 				f.T.Errorf("role %d got %s", role, out)
 			}
 		}

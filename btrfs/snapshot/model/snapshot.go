@@ -83,7 +83,7 @@ func (s Snapshot) Pin(kind PinKind) (Pin, bool) {
 type Damage struct {
 	Confirmed bool     `json:"confirmed,omitempty"` // the damage was seen in this snapshot
 	Suspected bool     `json:"suspected,omitempty"` // it may share the damage of another
-	Files     []string `json:"files,omitempty"`     // escaped as by control.EscapePath
+	Files     []string `json:"files,omitempty"`     // escaped as by shell.EscapePath
 	More      bool     `json:"more,omitempty"`      // Files is incomplete
 
 	// OnSource means that the source could not read files of the share. That is no fault of this copy.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -53,13 +54,13 @@ func newAppliance(ctx context.Context, dir, name string, size int64) (*appliance
 	}
 	err = image.Create(a.image(), size, "")
 	if errors.Is(err, exec.ErrNotFound) {
-		return nil, control.Errorf(codeNeeds, "the demo needs mkfs.btrfs.").Hint("sudo apt install btrfs-progs")
+		return nil, problem.Errorf(codeNeeds, "the demo needs mkfs.btrfs.").Hint("sudo apt install btrfs-progs")
 	}
 	if err == nil {
 		a.mounted, err = image.Mount(a.image(), a.pool(), "noatime,nodev,nosuid")
 	}
 	if err != nil {
-		return nil, control.Errorf(codeNeeds, "the demo needs loop devices, btrfs and the right to mount: %v.", err).
+		return nil, problem.Errorf(codeNeeds, "the demo needs loop devices, btrfs and the right to mount: %v.", err).
 			Fact("if this is a container, run the demo on the host").Hint("sudo modprobe -a loop btrfs")
 	}
 	return a, nil
@@ -103,7 +104,7 @@ func (a *appliance) daemon(ctx context.Context) error {
 	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
 		return nil
 	}
-	e := control.Errorf(codeFailed, "the daemon of %s ended: %v.", a.name, err)
+	e := problem.Errorf(codeFailed, "the daemon of %s ended: %v.", a.name, err)
 	text, _ := os.ReadFile(a.log()) // the log is optional detail
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	for _, line := range lines[max(0, len(lines)-5):] {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -35,7 +36,7 @@ func (d *demo) attack(ctx context.Context) {
 			count++
 		}
 	}
-	d.paint(red, "%s were encrypted and renamed to *.locked.", control.Count(count, "file"))
+	d.paint(red, "%s were encrypted and renamed to *.locked.", quantity.Count(count, "file"))
 	d.command(ctx, source, "sync")
 	if d.err == nil {
 		for _, target := range d.appliances[1:] {

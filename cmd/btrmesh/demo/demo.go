@@ -16,7 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 )
 
 // Config configures a demo.
@@ -26,7 +27,7 @@ type Config struct {
 	Once  bool                          // do not wait for Ctrl-C after the last step
 	Out   io.Writer                     // receives the narration and the output of commands
 	Paint func(sgr, text string) string // colours a text by an SGR parameter (ECMA-48)
-	Units control.Units
+	Units quantity.Units
 }
 
 // Error codes of the demo. Their exit code defaults to 1.
@@ -54,14 +55,14 @@ type demo struct {
 // images before it returns, even after an error.
 func Run(ctx context.Context, c Config) (err error) {
 	if os.Geteuid() != 0 {
-		e := control.Errorf(codeNeeds,
+		e := problem.Errorf(codeNeeds,
 			"the demo needs root, since it mounts file systems of its own.").Hint("sudo btrmesh demo")
-		e.Exit = control.ExitNotAllowed
+		e.Exit = problem.ExitNotAllowed
 		return e
 	}
 	d := &demo{Config: c, began: time.Now()}
 	if d.dir, err = makeWorkDir(c.Keep); err != nil {
-		return control.Errorf(codeBadPlace, "cannot prepare the demo directory: %v.", err).Hint("sudo btrmesh demo --keep DIR")
+		return problem.Errorf(codeBadPlace, "cannot prepare the demo directory: %v.", err).Hint("sudo btrmesh demo --keep DIR")
 	}
 	ctx, d.died = context.WithCancelCause(ctx)
 	defer d.died(nil)
@@ -100,7 +101,7 @@ func (d *demo) prepare(ctx context.Context) error {
 	}
 	from, err := readTree(ctx, dir, limit)
 	if err != nil {
-		return control.Usage("cannot read the sample files: %v.", err)
+		return problem.Usage("cannot read the sample files: %v.", err)
 	}
 	const block, item = 4096, 2048 // worst-case overhead per path, with duplicated metadata
 	onDisk := from.bytes + int64(len(from.files))*(block+item)
@@ -119,7 +120,7 @@ func (d *demo) prepare(ctx context.Context) error {
 		return err
 	}
 	d.say("Copying %s, %s, from %s into the share %s of nas-a ...",
-		control.Count(int64(len(from.files)), "path"), d.Units.Size(from.bytes), from.dir, shareName)
+		quantity.Count(int64(len(from.files)), "path"), d.Units.Size(from.bytes), from.dir, shareName)
 	pool, err := os.Open(d.appliances[0].pool())
 	if err != nil {
 		return err
@@ -160,7 +161,7 @@ func (d *demo) checkFree(from tree, need int64) error {
 	if free >= need {
 		return nil
 	}
-	return control.Errorf(codeNoSpace, "%s has %s free, and five copies of %s need ~%s.", d.dir, d.Units.Size(free),
+	return problem.Errorf(codeNoSpace, "%s has %s free, and five copies of %s need ~%s.", d.dir, d.Units.Size(free),
 		from.dir, d.Units.Size(need)).
 		Fact("choose a smaller directory with --from DIR, or a larger disk with --keep DIR or TMPDIR")
 }
@@ -168,10 +169,10 @@ func (d *demo) checkFree(from tree, need int64) error {
 // end stops the daemons, unmounts the pools and removes the files unless Keep is set. It returns the error to
 // show the user. A crashed daemon or an interrupt takes precedence over err, which it probably caused.
 func (d *demo) end(ctx context.Context, err error) error {
-	if died, ok := errors.AsType[*control.Error](context.Cause(ctx)); ok {
+	if died, ok := errors.AsType[*problem.Error](context.Cause(ctx)); ok {
 		err = died
 	} else if err != nil && ctx.Err() != nil {
-		err = control.Errorf(control.CodeInterrupted, "interrupted.")
+		err = problem.Errorf(problem.CodeInterrupted, "interrupted.")
 	}
 	all := d.appliances
 	if d.spare != nil {
@@ -194,9 +195,9 @@ func (d *demo) end(ctx context.Context, err error) error {
 	if first == nil {
 		return nil
 	}
-	e, ok := errors.AsType[*control.Error](first)
+	e, ok := errors.AsType[*problem.Error](first)
 	if !ok {
-		e = control.Errorf(codeFailed, "the demo failed: %v.",
+		e = problem.Errorf(codeFailed, "the demo failed: %v.",
 			first).Fact("use --keep to preserve the daemon logs").Hint("sudo btrmesh demo --keep DIR")
 	}
 	if err != nil && left != nil {

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/btrfstest"
 )
 
@@ -192,7 +192,7 @@ func TestDemo_CleansUpAfterInterrupt(t *testing.T) {
 		must(t, c.Process.Signal(syscall.SIGINT))
 		_, err := io.Copy(io.Discard, out)
 		must(t, err)
-		if code := exitCode(t, c.Wait()); code != control.ExitInterrupted {
+		if code := exitCode(t, c.Wait()); code != problem.ExitInterrupted {
 			t.Errorf("after %q: exit code %d", part, code)
 		}
 		s.wantNothingLeft(t)
@@ -226,7 +226,7 @@ func TestDemo_FailsWhenDaemonDies(t *testing.T) {
 		}
 	}
 	readUntil(t, out, "Stopping")
-	if code := exitCode(t, c.Wait()); code != control.ExitFailure || !strings.Contains(errs.String(), "the daemon of nas-") {
+	if code := exitCode(t, c.Wait()); code != problem.ExitFailure || !strings.Contains(errs.String(), "the daemon of nas-") {
 		t.Errorf("exit code %d\n%s", code, &errs)
 	}
 }
@@ -285,7 +285,7 @@ func TestDemo_KeepPreservesFiles(t *testing.T) {
 	if mounts, err := os.ReadFile("/proc/self/mountinfo"); err != nil || bytes.Contains(mounts, []byte(dir)) {
 		t.Errorf("still mounted (%v)", err)
 	}
-	if err := s.demo(t, "--once", "--keep", dir).Run(); exitCode(t, err) != control.ExitFailure {
+	if err := s.demo(t, "--once", "--keep", dir).Run(); exitCode(t, err) != problem.ExitFailure {
 		t.Errorf("a second demo took the same directory (%v)", err)
 	}
 }
@@ -304,7 +304,7 @@ func TestDemo_ReportsMissingLoopDevices(t *testing.T) {
 	c.Path = path
 	c.Stderr = nil
 	out, err := c.CombinedOutput()
-	if code := exitCode(t, err); code != control.ExitFailure ||
+	if code := exitCode(t, err); code != problem.ExitFailure ||
 		!strings.Contains(string(out), "the demo needs loop devices") {
 		t.Errorf("exit code %d\n%s", code, out)
 	}

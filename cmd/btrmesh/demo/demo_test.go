@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -164,7 +165,7 @@ func TestMakeWorkDir_RequiresEmptyDirectory(t *testing.T) {
 
 func TestCheckFree_RejectsSmallDisk(t *testing.T) {
 	d := demo{dir: t.TempDir()}
-	e, ok := errors.AsType[*control.Error](d.checkFree(tree{}, 1<<60))
+	e, ok := errors.AsType[*problem.Error](d.checkFree(tree{}, 1<<60))
 	if !ok || e.Code != codeNoSpace || !strings.Contains(e.Msg, "1.0 EiB") {
 		t.Errorf("an exbibyte: %+v", e)
 	}
@@ -172,7 +173,7 @@ func TestCheckFree_RejectsSmallDisk(t *testing.T) {
 }
 
 func TestDemo_ReportsCause(t *testing.T) {
-	exited, died := errors.New("exit status 1"), control.Errorf(codeFailed, "the daemon of nas-b failed.")
+	exited, died := errors.New("exit status 1"), problem.Errorf(codeFailed, "the daemon of nas-b failed.")
 	busy := &appliance{stop: func() error { return errors.New("still running") }, mounted: new(image.Mounted)}
 	for name, c := range map[string]struct {
 		cause, err error
@@ -195,7 +196,7 @@ func TestDemo_ReportsCause(t *testing.T) {
 		d := demo{dir: t.TempDir(), appliances: c.left}
 		err, got := d.end(ctx, c.err), ""
 		if err != nil {
-			e := control.AsError(err)
+			e := problem.AsError(err)
 			got = strings.Join(append([]string{e.Msg}, e.Facts...), "\n")
 		}
 		if !strings.HasPrefix(got, c.want) || (c.want == "") != (err == nil) {

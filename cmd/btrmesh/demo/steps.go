@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -66,7 +68,7 @@ func (d *demo) summarise(steps []step) {
 			d.say("✓ %s", s.proves)
 		}
 	}
-	d.paint(green, "All runs ok, all %d digests equal, total time %s.", d.compared, control.Duration(time.Since(d.began)))
+	d.paint(green, "All runs ok, all %d digests equal, total time %s.", d.compared, quantity.Duration(time.Since(d.began)))
 }
 
 // runSteps runs all steps. Unless Once is set, it then keeps the daemons running until ctx is done.
@@ -191,7 +193,7 @@ func (d *demo) digestTree(ctx context.Context, name string, t tree, want string)
 	}
 	got, err := t.digest(ctx)
 	d.check(err)
-	line := fmt.Sprintf("%-31s  %s  %9s  sha256 %s", name, control.Count(int64(len(t.files)), "path"),
+	line := fmt.Sprintf("%-31s  %s  %9s  sha256 %s", name, quantity.Count(int64(len(t.files)), "path"),
 		d.Units.Size(t.bytes), got)
 	switch want {
 	case "":
@@ -247,7 +249,7 @@ func (d *demo) restoreFile(ctx context.Context) {
 		err = fmt.Errorf("the restored %s differs from the original", addedFile)
 	}
 	d.check(err)
-	d.paint(green, "%s is back, with the same %s.", addedFile, control.Count(int64(len(got)), "byte"))
+	d.paint(green, "%s is back, with the same %s.", addedFile, quantity.Count(int64(len(got)), "byte"))
 }
 
 func (d *demo) write(share, name, text string) {
@@ -323,7 +325,7 @@ func (d *demo) paint(sgr, format string, args ...any) {
 	if d.err != nil {
 		return
 	}
-	text := control.Plain(fmt.Sprintf(format, args...))
+	text := shell.Plain(fmt.Sprintf(format, args...))
 	if sgr != "" {
 		text = d.Paint(sgr, text)
 	}

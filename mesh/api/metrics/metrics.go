@@ -24,9 +24,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/prometheus/common/expfmt"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"

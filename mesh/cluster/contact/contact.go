@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/quantity"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
@@ -51,7 +52,7 @@ func (svc *Service) AskPeer(ctx context.Context, p state.Peer, do func(context.C
 	if ctx.Err() != nil {
 		gone := &stream.UnreachableError{Peer: p.ID}
 		for _, at := range svc.Peers.Addresses(p.ID) {
-			gone.Tried = append(gone.Tried, stream.Attempt{Addr: at, Why: "timeout " + control.Duration(peers.AskTimeout)})
+			gone.Tried = append(gone.Tried, stream.Attempt{Addr: at, Why: "timeout " + quantity.Duration(peers.AskTimeout)})
 		}
 		err = gone
 	}

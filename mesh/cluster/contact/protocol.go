@@ -3,7 +3,7 @@ package contact
 import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -32,7 +32,7 @@ const ArgReverseTask = "homeward"
 // only the target knows.
 func WasLost(rec state.Run) bool {
 	switch rec.Code {
-	case control.CodePeerUnreachable, runs.CodeConnectionLost, wire.ShuttingDown.String():
+	case problem.CodePeerUnreachable, runs.CodeConnectionLost, wire.ShuttingDown.String():
 		return true
 	}
 	return rec.State != 0 && !rec.State.Final()

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/cluster/discover"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // DefaultPort is the default UDP port of an appliance.

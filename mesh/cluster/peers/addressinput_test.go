@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 func TestCleanAddresses_KeepsOnlyIPAndPort(t *testing.T) {
@@ -34,8 +34,8 @@ func TestFullAddress_OptionalPortAndBrackets(t *testing.T) {
 			t.Errorf("%q becomes %q, want %q", given, got, want)
 		}
 		if want == "" {
-			if e, ok := errors.AsType[*control.Error](err); !ok || e.Code != control.CodeBadAddress {
-				t.Errorf("%q: error is %v, want %s", given, err, control.CodeBadAddress)
+			if e, ok := errors.AsType[*problem.Error](err); !ok || e.Code != problem.CodeBadAddress {
+				t.Errorf("%q: error is %v, want %s", given, err, problem.CodeBadAddress)
 			}
 		}
 	}

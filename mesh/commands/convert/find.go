@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 )
 
@@ -25,10 +25,10 @@ type Target struct {
 // find resolves an absolute path, a path in a pool, or POOL:PATH.
 func (svc *Service) find(ctx context.Context, given string) (Target, error) {
 	if given == "" {
-		return Target{}, control.Usage("the path of the folder is empty.")
+		return Target{}, problem.Usage("the path of the folder is empty.")
 	}
 	if strings.ContainsRune(given, utf8.RuneError) { // JSON encoding substitutes it for invalid UTF-8
-		return Target{}, control.Usage("%q is not UTF-8. Share names must be valid UTF-8.", given).
+		return Target{}, problem.Usage("%q is not UTF-8. Share names must be valid UTF-8.", given).
 			Fact("rename the folder first, with sudo mv in its parent directory")
 	}
 	given = path.Clean(given) // shell completion appends a slash
@@ -42,9 +42,9 @@ func (svc *Service) find(ctx context.Context, given string) (Target, error) {
 			found = append(found, target)
 			addresses = append(addresses, target.Address())
 		case errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
-			refusal = control.Usage("%s is not a folder, or leads through a symbolic link.", given)
+			refusal = problem.Usage("%s is not a folder, or leads through a symbolic link.", given)
 		case errors.Is(err, fs.ErrInvalid):
-			refusal = control.Usage("%s cannot be a share: %v.", given, errors.Unwrap(err))
+			refusal = problem.Usage("%s cannot be a share: %v.", given, errors.Unwrap(err))
 		case !errors.Is(err, fs.ErrNotExist):
 			return err
 		}
@@ -58,7 +58,7 @@ func (svc *Service) find(ctx context.Context, given string) (Target, error) {
 	case refusal != nil:
 		return Target{}, refusal
 	}
-	missing := control.Errorf(control.CodeShareNotFound, "no pool has a folder %s.", given)
+	missing := problem.Errorf(problem.CodeShareNotFound, "no pool has a folder %s.", given)
 	for _, gap := range gaps {
 		missing = missing.Fact("%s", gap.Reason)
 	}

@@ -8,10 +8,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 )
 
@@ -61,7 +62,7 @@ func checkRecordFits(ctx context.Context, pool *pools.Pool, t Target) error {
 		return nil
 	}
 	return t.refusal("the snapshots of "+t.Outer+" cannot record another conversion").
-		Fact("they record %s, and the limit is %d KiB", control.Count(int64(len(earlier)), "conversion"), model.MaxConversionBytes>>10).
+		Fact("they record %s, and the limit is %d KiB", quantity.Count(int64(len(earlier)), "conversion"), model.MaxConversionBytes>>10).
 		Fact("leave it as a folder of %s, or move it to the top of the pool and convert it there", t.Outer)
 }
 
@@ -85,14 +86,14 @@ func (svc *Service) checkName(ctx context.Context, pool *pools.Pool, t Target) e
 	return refusal.Hint(shell.Command("rename it first: sudo mv -nT %s %s", t.Path, free))
 }
 
-func (t Target) refusal(reason string) *control.Error {
-	return control.Errorf(control.CodeNotConvertible, "%s cannot become a share: %s.", t.Path, reason)
+func (t Target) refusal(reason string) *problem.Error {
+	return problem.Errorf(problem.CodeNotConvertible, "%s cannot become a share: %s.", t.Path, reason)
 }
 
 // explain turns the errors of package btrfs into those of the API.
 func (t Target) explain(err error) error {
 	if unfinished, ok := errors.AsType[*btrfs.UnfinishedError](err); ok {
-		return control.Errorf(control.CodeShareInUse, "%s is a share now, but its conversion is unfinished: %v.", t.Name, unfinished.Err).
+		return problem.Errorf(problem.CodeShareInUse, "%s is a share now, but its conversion is unfinished: %v.", t.Name, unfinished.Err).
 			Fact("no write is lost; btrmesh tries every minute to carry the rest over").
 			Hint(shell.Command("to finish now, stop that program and run: sudo btrmesh share convert %s", t.Path))
 	}

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -92,7 +92,7 @@ func (t *takingOver) checkHandedOver() error {
 		})
 		return nil
 	}
-	return control.Errorf(control.CodeNotHandedOver, "%s has not handed over %s, so its latest changes would be left behind.",
+	return problem.Errorf(problem.CodeNotHandedOver, "%s has not handed over %s, so its latest changes would be left behind.",
 		source, btrfs.Some(namesOf(inUse))).
 		Hint(t.adviser().HandOver(inUse, t.Me, len(t.req.Shares) == 0).String())
 }
@@ -202,7 +202,7 @@ func (t *takingOver) awaitHandovers(ctx context.Context) error {
 		if time.Since(stalledSince) < maxHandoverSilence {
 			return false, nil
 		}
-		return false, control.Errorf(control.CodeNotHandedOver, "%s has not finished the handover of %s: %s.",
+		return false, problem.Errorf(problem.CodeNotHandedOver, "%s has not finished the handover of %s: %s.",
 			source.Name, sender.ShareName, cmp.Or(sender.Failure, "it sends nothing")).
 			Hint(t.adviser().HandOver([]*sharetree.Share{sender.From}, t.Me, false).String())
 	})

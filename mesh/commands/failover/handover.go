@@ -7,15 +7,15 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -231,7 +231,7 @@ func (svc *Service) CheckStillHeld(ctx context.Context, planned tasks.Handover) 
 		if hasReplica || hasShare || !report.Covers(t.TargetPool) {
 			continue
 		}
-		e := control.Errorf(control.CodeShareHandedOver, "%s was handed over, but %s no longer has its replica.", t.Share, target)
+		e := problem.Errorf(problem.CodeShareHandedOver, "%s was handed over, but %s no longer has its replica.", t.Share, target)
 		return e.Fact("unless it is in use there, take it back and repeat the handover").
 			Hint(shell.Command("sudo btrmesh task takeback %s", t.Name))
 	}
@@ -258,7 +258,7 @@ func (h *handingOver) addPart(ctx context.Context, outer state.Task, rel string,
 		return fmt.Errorf("find the nested subvolume %s: %w", rel, err)
 	}
 	if h.Keys.AreIn(pool, share) {
-		return control.Usage("the nested subvolume %s contains the keys of btrmesh, so a handover does not send it.", share.Name).
+		return problem.Usage("the nested subvolume %s contains the keys of btrmesh, so a handover does not send it.", share.Name).
 			Fact("move the state directory out of the share")
 	}
 	ends := tasks.Ends{
@@ -298,7 +298,7 @@ func (h *handingOver) waitingFor(t state.Task) string {
 		last, _, err := tx.LastRun(t.Name)
 		return last, err
 	})
-	if err != nil || t.Failures == 0 || last.Code == "" || last.Code == control.CodeNotGranted {
+	if err != nil || t.Failures == 0 || last.Code == "" || last.Code == problem.CodeNotGranted {
 		return "sending the last changes"
 	}
 	return "waiting, because " + restore.Reason(runs.ToldOf(last))

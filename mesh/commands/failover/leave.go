@@ -9,10 +9,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/source"
@@ -56,7 +56,7 @@ func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([
 }
 
 func errNotTakenOver(target, share string) error {
-	return control.Errorf(control.CodeShareNotFound, "%s has not taken over %s.", target, share).
+	return problem.Errorf(problem.CodeShareNotFound, "%s has not taken over %s.", target, share).
 		Fact("--for-good follows a failover").Hint("btrmesh status")
 }
 
@@ -120,7 +120,7 @@ func (svc *Service) checkStandInHasCopy(t sharetree.Link) error {
 		return nil
 	}
 	standIn := svc.Peers.NameOf(t.Target)
-	return control.Errorf(control.CodeReplicaNotFound, "%s on %s has no copy yet.", t.ShareName, standIn).
+	return problem.Errorf(problem.CodeReplicaNotFound, "%s on %s has no copy yet.", t.ShareName, standIn).
 		Hint(shell.Command("sudo btrmesh pool allow %s %s", t.PoolName, standIn)).Hint(shell.Command("on %s: sudo btrmesh sync", standIn))
 }
 

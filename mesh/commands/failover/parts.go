@@ -14,10 +14,10 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -128,7 +128,7 @@ func (t *takingOver) reportPlaceholder(ctx context.Context, p *revert.Plan, root
 		}
 	}
 	if !t.req.Accept.Missing {
-		return control.Errorf(control.CodePartMissing, "%s never had the nested subvolume %s, and has saved other files in its place.",
+		return problem.Errorf(problem.CodePartMissing, "%s never had the nested subvolume %s, and has saved other files in its place.",
 			root.From, name).Fact("with --allow-missing, %s stays as it is, and those files stay in the replica %s", name, address)
 	}
 	beside := strings.ReplaceAll(name, "/", "-") + "-from-" + root.From

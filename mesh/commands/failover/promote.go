@@ -10,13 +10,13 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 )
@@ -43,7 +43,7 @@ func (svc *Service) Promote(
 	}
 	o.HandedOver = svc.handedOverIn(r)
 	done, err := svc.promote(ctx, o, dryRun)
-	if e, isKnown := errors.AsType[*control.Error](err); isKnown && e.Code == control.CodeShareExists {
+	if e, isKnown := errors.AsType[*problem.Error](err); isKnown && e.Code == problem.CodeShareExists {
 		tree := sharetree.Of(svc.Inventory.Current())
 		replica, _ := tree.Copy(r.Route())
 		e.Hints = append(step.Hints(svc.adviser().InsteadOfPromotion(tree, replica, as)...), e.Hints...)
@@ -120,7 +120,7 @@ func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore
 			continue
 		}
 		if svc.Peers.Get(r.ID.Source).IsAlive() {
-			return nil, control.Errorf(control.CodeShareInUse, "the handover of the nested subvolume %s has not finished.", p.Path).
+			return nil, problem.Errorf(problem.CodeShareInUse, "the handover of the nested subvolume %s has not finished.", p.Path).
 				Fact("%s may have changes that this replica lacks", r.From).
 				Hint(shell.Command("on %s: sudo btrmesh task handover %s", r.From, outer.Name))
 		}

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -62,7 +62,7 @@ func (t *takingOver) explainFirstRun(err error, started []state.Task) restore.No
 	notice := restore.Notice{Kind: restore.FirstRunFailed, Appliance: t.req.Source.Name, Problem: restore.Reason(err)}
 	if failed, isRun := asRunError(err); isRun {
 		notice.Problem = restore.Reason(runs.ToldOf(failed))
-		if failed.Code == control.CodeNotGranted {
+		if failed.Code == problem.CodeNotGranted {
 			notice = restore.Notice{Kind: restore.ReturnNotGranted, Appliance: t.req.Source.Name, Pool: started[0].TargetPool, Successor: t.Name()}
 		}
 	}
@@ -163,7 +163,7 @@ func (t *takingOver) sendBack(ctx context.Context, reversal Reversal) (state.Tas
 	ends := t.asStandIn(reversal.Ends)
 	ends.Offline = !t.reachable
 	added, err := t.Tasks.Add(ctx, request, ends, false)
-	if err != nil && !ends.Offline && control.AsError(err).Code != control.CodeTaskExists {
+	if err != nil && !ends.Offline && problem.AsError(err).Code != problem.CodeTaskExists {
 		// The source may lack the grant or the pool. The task waits for them, and status says so.
 		ends.Offline = true
 		added, err = t.Tasks.Add(ctx, request, ends, false)

@@ -8,10 +8,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
@@ -58,12 +58,12 @@ func (svc *Service) reverse(ctx context.Context, r inventory.Replica, source sta
 		reversals = append(reversals, reversal)
 	}
 	for _, inner := range reversals[:len(nested)] {
-		if err := add(inner); err != nil && control.AsError(err).Code != control.CodeTaskExists {
+		if err := add(inner); err != nil && problem.AsError(err).Code != problem.CodeTaskExists {
 			return err
 		}
 	}
 	err = add(reversals[len(nested)])
-	if err == nil || control.AsError(err).Code != control.CodeTaskExists {
+	if err == nil || problem.AsError(err).Code != problem.CodeTaskExists {
 		return err
 	}
 	// The first run of a part may just have bound the original task to the share.
@@ -159,7 +159,7 @@ func (svc *Service) explainNotLive(r inventory.Replica) error {
 		if r.ID.Source == svc.Me {
 			hint = shell.Command("sudo btrmesh task disable %s", obsolete)
 		}
-		return control.Errorf(control.CodeReplicaPromoted, "%s was handed over to %s, so there is nothing to send back.",
+		return problem.Errorf(problem.CodeReplicaPromoted, "%s was handed over to %s, so there is nothing to send back.",
 			t.Share, svc.Peers.NameOf(t.Target)).
 			Fact("task %s on %s follows a share from before the promotion", obsolete, r.From).
 			Hint(hint)

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/facts/sharetree"

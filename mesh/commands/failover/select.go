@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -68,8 +68,8 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 	}
 }
 
-func (t *takingOver) errNothing(what string) *control.Error {
-	e := control.Errorf(control.CodeReplicaNotFound, "%s has %s from %s.", t.Name(), what, t.req.Source.Name)
+func (t *takingOver) errNothing(what string) *problem.Error {
+	e := problem.Errorf(problem.CodeReplicaNotFound, "%s has %s from %s.", t.Name(), what, t.req.Source.Name)
 	unsent := seq.Filter(t.treeWith(t.req.Source).StandIns(t.req.Source.ID, t.Me), (*sharetree.Share).LacksLinkHome)
 	if len(t.req.Shares) > 0 {
 		unsent = sharetree.Select(unsent, t.req.Shares...)

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -41,7 +41,7 @@ func toHandOver(tree *sharetree.Tree, me certs.ID, req HandoverRequest) ([]*shar
 		wanted = append(wanted, movable...)
 	}
 	if len(wanted) == 0 {
-		return nil, control.Errorf(control.CodeTaskNotFound, "no share is replicated to %s.", req.Target.Name).Hint("btrmesh status")
+		return nil, problem.Errorf(problem.CodeTaskNotFound, "no share is replicated to %s.", req.Target.Name).Hint("btrmesh status")
 	}
 	slices.SortStableFunc(wanted, func(a, b *sharetree.Share) int { return cmp.Or(byName(a, b), seq.TrueFirst(b.IsGone(), a.IsGone())) })
 	return slices.CompactFunc(wanted, func(a, b *sharetree.Share) bool { return byName(a, b) == 0 }), nil
@@ -49,7 +49,7 @@ func toHandOver(tree *sharetree.Tree, me certs.ID, req HandoverRequest) ([]*shar
 
 // errNotReplicated explains why none of the shares with a name has a task that could hand it over.
 func errNotReplicated(share revert.Target, namesakes []*sharetree.Share, target string) error {
-	e := control.Errorf(control.CodeTaskNotFound, "%s is not replicated to %s.", share.Share, target)
+	e := problem.Errorf(problem.CodeTaskNotFound, "%s is not replicated to %s.", share.Share, target)
 	for _, s := range namesakes {
 		switch {
 		case slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Drift == inventory.Deleted }):
@@ -141,12 +141,12 @@ func toUndo(tree *sharetree.Tree, me certs.ID, home state.Peer, names []string) 
 	}
 	for _, name := range names {
 		if len(sharetree.Select(wholes, name)) == 0 {
-			return nil, control.Errorf(control.CodeShareNotFound, "%s is not a whole share that stands in for %s.", name, home.Name).
+			return nil, problem.Errorf(problem.CodeShareNotFound, "%s is not a whole share that stands in for %s.", name, home.Name).
 				Hint("btrmesh status")
 		}
 	}
 	if len(wholes) == 0 {
-		return nil, control.Errorf(control.CodeShareNotFound, "no share stands in for %s.", home.Name).Hint("btrmesh status")
+		return nil, problem.Errorf(problem.CodeShareNotFound, "no share stands in for %s.", home.Name).Hint("btrmesh status")
 	}
 	if len(names) > 0 {
 		wholes = sharetree.Select(wholes, names...)

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/facts/sharetree"
@@ -33,7 +33,7 @@ func check(t *testing.T, selects func(*sharetree.Tree, []string) ([]*sharetree.S
 		selected, err := selects(p.Tree(), strings.Fields(c.names))
 		got := strings.Join(namesOf(selected), " ")
 		if err != nil {
-			got = control.AsError(err).Code
+			got = problem.AsError(err).Code
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -11,10 +11,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -103,7 +103,7 @@ func (svc *Service) undoTree(
 ) error {
 	root := tree[0].share
 	if _, exists := root.Original(); !exists {
-		return control.Errorf(control.CodeShareNotFound, "%s has lost or given up %s, so it would be live nowhere.", home.Name, root.Name).
+		return problem.Errorf(problem.CodeShareNotFound, "%s has lost or given up %s, so it would be live nowhere.", home.Name, root.Name).
 			Hint(svc.adviser().HandOver([]*sharetree.Share{root}, home.ID, false).Intro("to move it there").String())
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, root.Pool, root.PoolName)
@@ -162,7 +162,7 @@ func (svc *Service) noteWorkLeft(whole *sharetree.Share, at time.Time) error {
 // one of its tasks, or zero.
 func idleSubvolume(ctx context.Context, pool *pools.Pool, uuid btrfs.UUID, t inventory.Task) (btrfs.Share, error) {
 	if t.Drift == inventory.Reverting || t.Drift == inventory.RolledBack {
-		return btrfs.Share{}, control.Errorf(control.CodeShareInUse, "%s is being restored.", t.ShareName).Hint("sudo btrmesh sync")
+		return btrfs.Share{}, problem.Errorf(problem.CodeShareInUse, "%s is being restored.", t.ShareName).Hint("sudo btrmesh sync")
 	}
 	live, err := pool.ShareByUUID(ctx, uuid)
 	if errors.Is(err, fs.ErrNotExist) {

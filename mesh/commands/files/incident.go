@@ -6,8 +6,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/browse"
+	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/guard"
 )
 
@@ -27,7 +27,7 @@ func (svc *Service) Casualties(ctx context.Context) (found []Casualty, err error
 	}
 	err = svc.Browse(ctx, func(b *browse.Browser) error {
 		for _, t := range incident.Unalarmed {
-			losses, err := b.Losses(stall.Patient(ctx), control.EscapePath(t.PoolName+":"+t.ShareName), incident.Start())
+			losses, err := b.Losses(stall.Patient(ctx), shell.EscapePath(t.PoolName+":"+t.ShareName), incident.Start())
 			if loss, isHit := incident.SmallLoss(losses); isHit || err != nil {
 				found = append(found, Casualty{PoolUUID: t.Pool, Pool: t.PoolName, Share: t.ShareName, Loss: loss, Err: err})
 			}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/state"
 	"btrmesh/stream/gateway"
 )
@@ -98,12 +98,12 @@ func hasClient(g *state.Gateways, name string) bool {
 func checkNewClient(g *state.Gateways, name string) error {
 	switch {
 	case !g.On:
-		return control.Errorf(control.CodeGatewayOff, "this appliance is not a gateway.").Hint("sudo btrmesh gateway on")
+		return problem.Errorf(problem.CodeGatewayOff, "this appliance is not a gateway.").Hint("sudo btrmesh gateway on")
 	case hasClient(g, name):
-		return control.Errorf(control.CodeNameTaken, "the gateway has a client called %s. Choose another name, or revoke that one.", name).
+		return problem.Errorf(problem.CodeNameTaken, "the gateway has a client called %s. Choose another name, or revoke that one.", name).
 			Hint("btrmesh gateway status")
 	case len(g.Clients) >= maxClients:
-		return control.Usage("a gateway has at most %d clients.", maxClients).Hint("btrmesh gateway status")
+		return problem.Usage("a gateway has at most %d clients.", maxClients).Hint("btrmesh gateway status")
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (svc *Service) Revoke(nameOrID string, isDry bool) (name string, err error)
 	err = svc.change("revoked a client", isDry, func(g *state.Gateways) error {
 		i := slices.IndexFunc(g.Clients, func(c state.GatewayClient) bool { return c.Name == nameOrID || isID(c.ID, nameOrID) })
 		if i < 0 {
-			return control.Errorf(control.CodeGatewayNotFound, "the gateway has no client called %.64s.", nameOrID).
+			return problem.Errorf(problem.CodeGatewayNotFound, "the gateway has no client called %.64s.", nameOrID).
 				Fact("members use the gateway until they are removed from the mesh").Hint("btrmesh gateway status")
 		}
 		name = g.Clients[i].Name

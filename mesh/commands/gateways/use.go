@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 	"btrmesh/stream/gateway"
 )
@@ -22,7 +22,7 @@ const (
 // Besides errors for users, it returns those of stream.Endpoint.Enroll.
 func (svc *Service) Use(ctx context.Context, invite certs.Invite, address string, isDry bool) error {
 	if invite.Matches(svc.Me) {
-		return control.Usage("this appliance is the gateway that made the code. Use it on an appliance behind NAT.")
+		return problem.Usage("this appliance is the gateway that made the code. Use it on an appliance behind NAT.")
 	}
 	if _, err := gateway.Announcement(svc.Me, address); err != nil || len(address) > maxAddress {
 		return fail.BadAddress(address)
@@ -31,7 +31,7 @@ func (svc *Service) Use(ctx context.Context, invite certs.Invite, address string
 		return func(g *state.Gateways) error {
 			g.Used = slices.DeleteFunc(g.Used, func(u state.UsedGateway) bool { return invite.Matches(u.ID) || u.Address == address })
 			if len(g.Used) >= maxUsed {
-				return control.Usage("an appliance uses at most %d gateways outside its mesh. Leave one first.", maxUsed).
+				return problem.Usage("an appliance uses at most %d gateways outside its mesh. Leave one first.", maxUsed).
 					Hint("btrmesh gateway status")
 			}
 			g.Used = append(g.Used, state.UsedGateway{ID: id, Address: address})
@@ -58,7 +58,7 @@ func (svc *Service) Leave(addressOrID string, isDry bool) (string, error) {
 	err := svc.change("left a gateway", isDry, func(g *state.Gateways) error {
 		i := slices.IndexFunc(g.Used, func(u state.UsedGateway) bool { return u.Address == address || isID(u.ID, addressOrID) })
 		if i < 0 {
-			return control.Errorf(control.CodeGatewayNotFound, "this appliance uses no gateway at %.100s.", addressOrID).
+			return problem.Errorf(problem.CodeGatewayNotFound, "this appliance uses no gateway at %.100s.", addressOrID).
 				Fact("a member stops being a gateway with \"btrmesh gateway off\" there").Hint("btrmesh gateway status")
 		}
 		left = g.Used[i]

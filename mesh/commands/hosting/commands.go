@@ -16,11 +16,12 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/caller"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/host"
@@ -48,11 +49,11 @@ func (t Terms) applyTo(g *state.Guest) error {
 		g.QuotaBytes = *t.QuotaBytes
 	}
 	if g.QuotaBytes < minQuota || g.QuotaBytes > maxQuota {
-		return control.Usage("a guest needs a quota of at least %s, such as --quota 500G.", control.Size(uint64(minQuota)))
+		return problem.Usage("a guest needs a quota of at least %s, such as --quota 500G.", quantity.Size(uint64(minQuota)))
 	}
 	if seconds := t.MinKeepSeconds; seconds != nil {
 		if *seconds < 0 || *seconds > int64(maxMinKeep.Seconds()) {
-			return control.Usage("--min-keep must be at most %s.", control.Duration(maxMinKeep))
+			return problem.Usage("--min-keep must be at most %s.", quantity.Duration(maxMinKeep))
 		}
 		g.MinKeep = time.Duration(*seconds) * time.Second
 	}
@@ -86,7 +87,7 @@ func (svc *Service) Invite(ctx context.Context, req Invitation) (Guest, string, 
 		return Guest{Guest: record}, "", err
 	}
 	if err := svc.prepare(record.Directory); err != nil {
-		return Guest{}, "", control.Errorf(control.CodeBadDestination, "cannot prepare %s: %v.", record.Directory, err)
+		return Guest{}, "", problem.Errorf(problem.CodeBadDestination, "cannot prepare %s: %v.", record.Directory, err)
 	}
 	if err := svc.store(record, "invited"); err != nil {
 		return Guest{}, "", err
@@ -105,7 +106,7 @@ func (svc *Service) prepare(dir string) error {
 // newGuest validates an invitation.
 func (svc *Service) newGuest(ctx context.Context, req Invitation) (state.Guest, error) {
 	if !filepath.IsAbs(req.Directory) || len(req.Directory) > maxPath || strings.ContainsFunc(req.Directory, unicode.IsControl) {
-		return state.Guest{}, control.Usage("the directory of a guest is an absolute path of at most %d bytes.", maxPath)
+		return state.Guest{}, problem.Usage("the directory of a guest is an absolute path of at most %d bytes.", maxPath)
 	}
 	dir := filepath.Clean(req.Directory)
 	record := state.Guest{Name: cmp.Or(req.Name, filepath.Base(dir)), Directory: dir, MinKeep: DefaultMinKeep, Invited: svc.Now()}
@@ -129,7 +130,7 @@ func (svc *Service) newGuest(ctx context.Context, req Invitation) (state.Guest, 
 	}
 	point, err := btrfs.MountPoint(dir)
 	if err != nil {
-		return state.Guest{}, control.Errorf(control.CodeBadDestination, "%v.", err)
+		return state.Guest{}, problem.Errorf(problem.CodeBadDestination, "%v.", err)
 	}
 	if err := checkStillMounted(record, point); err != nil {
 		return state.Guest{}, err
@@ -163,15 +164,15 @@ func (g guest) checkNeedsCode(ctx context.Context) error {
 	if g.record.Key.IsZero() {
 		return nil
 	}
-	switch problem := g.problem(ctx); {
-	case errors.Is(problem, host.ErrNotThere):
+	switch trouble := g.problem(ctx); {
+	case errors.Is(trouble, host.ErrNotThere):
 		return nil
-	case problem != nil:
-		return control.Errorf(control.CodeVaultExists, "%s belongs to guest %s, and cannot be used: %v.",
-			g.record.Directory, g.record.Name, problem).
+	case trouble != nil:
+		return problem.Errorf(problem.CodeVaultExists, "%s belongs to guest %s, and cannot be used: %v.",
+			g.record.Directory, g.record.Name, trouble).
 			Hint("btrmesh status")
 	}
-	return control.Errorf(control.CodeVaultExists, "%s holds the vault of guest %s, who needs no new code.", g.record.Directory, g.record.Name).
+	return problem.Errorf(problem.CodeVaultExists, "%s holds the vault of guest %s, who needs no new code.", g.record.Directory, g.record.Name).
 		Hint(shell.Command("to change its limits: sudo btrmesh guest limit %s --quota SIZE", g.record.Name))
 }
 
@@ -181,7 +182,7 @@ func checkStillMounted(g state.Guest, mountPoint string) error {
 	if !isBeneath {
 		return nil
 	}
-	return control.Errorf(control.CodePoolAbsent, "the disk of guest %s is not mounted at %s. Nothing was written.", g.Name, g.MountPoint).
+	return problem.Errorf(problem.CodePoolAbsent, "the disk of guest %s is not mounted at %s. Nothing was written.", g.Name, g.MountPoint).
 		Hint(shell.Command("sudo mount %s", g.MountPoint)).
 		Hint(shell.Command("to host the guest on another disk, first: sudo btrmesh guest end %s", g.Name))
 }
@@ -194,14 +195,14 @@ func (svc *Service) checkOthers(record state.Guest) error {
 		switch {
 		case other.Directory == record.Directory: // invited again
 		case nesting.Contains(other.Directory, record.Directory), nesting.Contains(record.Directory, other.Directory):
-			return control.Errorf(control.CodeBadDestination, "%s overlaps the directory of guest %s.", record.Directory, other.Name)
+			return problem.Errorf(problem.CodeBadDestination, "%s overlaps the directory of guest %s.", record.Directory, other.Name)
 		case other.Name == record.Name:
-			return control.Errorf(control.CodeNameTaken, "another guest is called %s. Choose a name with --name.", record.Name)
+			return problem.Errorf(problem.CodeNameTaken, "another guest is called %s. Choose a name with --name.", record.Name)
 		}
 	}
 	isNew := !slices.ContainsFunc(all, func(g guest) bool { return g.record.Directory == record.Directory })
 	if isNew && len(all) >= maxGuests {
-		return control.Usage("an appliance has at most %d guests.", maxGuests)
+		return problem.Usage("an appliance has at most %d guests.", maxGuests)
 	}
 	return nil
 }
@@ -213,7 +214,7 @@ var repositoryEntries = append(backend.TopEntries(), "deleted", "incoming", host
 func checkContents(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return control.Errorf(control.CodeBadDestination, "%v.", err)
+		return problem.Errorf(problem.CodeBadDestination, "%v.", err)
 	}
 	var names []string
 	for _, entry := range entries {
@@ -224,7 +225,7 @@ func checkContents(dir string) error {
 	hasOthers := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(repositoryEntries, name) })
 	isVault := slices.Contains(names, host.MarkerName) || slices.Contains(names, "keys") && !hasOthers
 	if len(names) > 0 && !isVault {
-		return control.Errorf(control.CodeBadDestination, "%s is not empty, and holds no vault. Choose a new or empty directory.", dir)
+		return problem.Errorf(problem.CodeBadDestination, "%s is not empty, and holds no vault. Choose a new or empty directory.", dir)
 	}
 	return nil
 }

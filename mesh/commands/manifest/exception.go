@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/policy"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/state/task"
@@ -64,7 +64,7 @@ func (p *planner) withTablesFor(m Manifest) ([]Policy, error) {
 	for _, e := range m.Exceptions {
 		switch {
 		case e.Policy == "" || e.Share == "" || e.Set == (task.Patch{}):
-			return nil, At(e.Line, control.Usage("an exception needs a policy, a share and a setting."))
+			return nil, At(e.Line, problem.Usage("an exception needs a policy, a share and a setting."))
 		case slices.ContainsFunc(tables, func(table Policy) bool { return table.Name == e.Policy }):
 		case !p.preview.Has(e.Policy):
 			return nil, At(e.Line, fail.PolicyNotFound(e.Policy))

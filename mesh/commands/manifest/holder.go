@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/policy"
-	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 
@@ -67,14 +67,14 @@ func (p *planner) resolveHolders(tables []Appliance) ([]holder, error) {
 // tables would send data there.
 func (p *planner) identify(table Appliance) (certs.ID, error) {
 	if table.Name == "" {
-		return certs.ID{}, control.Usage("an appliance needs a name.")
+		return certs.ID{}, problem.Usage("an appliance needs a name.")
 	}
 	named, err := p.names.OtherPeer(table.Name)
 	switch {
 	case table.ID.IsZero():
 		return named.ID, err
 	case err == nil && named.ID != table.ID:
-		return certs.ID{}, control.Usage("the name %s now belongs to another key, %s, than the one in the file, %s.",
+		return certs.ID{}, problem.Usage("the name %s now belongs to another key, %s, than the one in the file, %s.",
 			table.Name, named.ID.Short(), table.ID.Short()).
 			Fact("if that appliance replaces the old one, delete the id from this table")
 	}

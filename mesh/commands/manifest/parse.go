@@ -9,9 +9,9 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/pooladmin"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state/task"
@@ -127,7 +127,7 @@ func defaultsOf(text string) task.Patch {
 
 func (f field) text() string { return strings.Join(f.values, ", ") }
 
-func (f field) unknown() error { return control.Usage("unknown key %.40q.", f.key) }
+func (f field) unknown() error { return problem.Usage("unknown key %.40q.", f.key) }
 
 func (f field) boolean() (bool, error) {
 	value, err := parse.Switch(f.text())

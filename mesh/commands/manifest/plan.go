@@ -6,11 +6,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -154,7 +154,7 @@ func (p *planner) add(line int, plan func() (step, error)) error {
 // claim fails if an earlier table than the one at line defines the same object.
 func (p *planner) claim(line int, c claim) error {
 	if earlier, taken := p.claimed[c]; taken {
-		return At(line, control.Usage("this repeats or conflicts with line %d.", earlier))
+		return At(line, problem.Usage("this repeats or conflicts with line %d.", earlier))
 	}
 	p.claimed[c] = line
 	return nil
@@ -170,7 +170,7 @@ func (p *planner) planGrant(ctx context.Context, g Grant) (step, error) {
 			return p.allowAll(pool, g, dry)
 		}
 		if len(g.Except) > 0 {
-			return pooladmin.Allowed{}, control.Usage("except needs all-members = true.")
+			return pooladmin.Allowed{}, problem.Usage("except needs all-members = true.")
 		}
 		peer, err := p.names.OtherPeer(g.Appliance)
 		if err != nil {
@@ -194,7 +194,7 @@ func (p *planner) planGrant(ctx context.Context, g Grant) (step, error) {
 
 func (p *planner) allowAll(pool pools.View, g Grant, dry bool) (pooladmin.Allowed, error) {
 	if g.Appliance != "" {
-		return pooladmin.Allowed{}, control.Usage("give either appliance or all-members.")
+		return pooladmin.Allowed{}, problem.Usage("give either appliance or all-members.")
 	}
 	var denied []certs.ID
 	for _, name := range g.Except {

@@ -10,7 +10,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // maxKeys limits the keys of one table.
@@ -32,7 +32,7 @@ type field struct {
 
 // At adds a line number to an error, keeping its code and hints.
 func At(line int, err error) error {
-	e := *control.AsError(err)
+	e := *problem.AsError(err)
 	e.Msg = fmt.Sprintf("line %d: %s", line, e.Msg)
 	return &e
 }
@@ -66,21 +66,21 @@ func readTables(content []byte) (tables []table, err error) {
 		if bad, ok := errors.AsType[*toml.DecodeError](toml.Unmarshal(content, &struct{}{})); ok {
 			line, _ = bad.Position()
 		}
-		return nil, At(line, control.Usage("invalid TOML: %v.", err))
+		return nil, At(line, problem.Usage("invalid TOML: %v.", err))
 	}
 	return tables, nil
 }
 
 func errUnknownTable() error {
-	return control.Usage("expected [[policy]], [[exception]], [[task]], [[grant]] or [[appliance]].")
+	return problem.Usage("expected [[policy]], [[exception]], [[task]], [[grant]] or [[appliance]].")
 }
 
 func (t *table) add(f field, value *unstable.Node) error {
 	if len(t.fields) == maxKeys {
-		return control.Usage("a table has at most %d keys.", maxKeys)
+		return problem.Usage("a table has at most %d keys.", maxKeys)
 	}
 	if slices.ContainsFunc(t.fields, func(other field) bool { return other.key == f.key }) {
-		return control.Usage("%.40s is given twice.", f.key)
+		return problem.Usage("%.40s is given twice.", f.key)
 	}
 	nodes := []*unstable.Node{value}
 	if value.Kind == unstable.Array {
@@ -92,7 +92,7 @@ func (t *table) add(f field, value *unstable.Node) error {
 	f.values = []string{}
 	for _, n := range nodes {
 		if n.Kind == unstable.Array || n.Kind == unstable.InlineTable {
-			return control.Usage("%.40s cannot be a table or a nested list.", f.key)
+			return problem.Usage("%.40s cannot be a table or a nested list.", f.key)
 		}
 		f.values = append(f.values, string(n.Data))
 	}

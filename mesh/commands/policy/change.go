@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/loss"
@@ -39,7 +39,7 @@ func (r records) indexOf(policy string) int {
 func (r records) find(name string) (state.Policy, error) {
 	i := r.indexOf(name)
 	if i < 0 {
-		return state.Policy{}, control.Usage("policy %s has been removed.", name)
+		return state.Policy{}, problem.Usage("policy %s has been removed.", name)
 	}
 	return r.policies[i], nil
 }

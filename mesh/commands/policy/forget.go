@@ -8,14 +8,14 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -32,7 +32,7 @@ import (
 func (svc *Service) ForgetPool(ctx context.Context, place state.PolicyTarget, isLost, dry bool) (GivenUp, error) {
 	switch {
 	case model.IsVault(place.Pool):
-		return GivenUp{}, control.Usage("%s is a vault.", place.Pool).Hint("btrmesh vault remove --help")
+		return GivenUp{}, problem.Usage("%s is a vault.", place.Pool).Hint("btrmesh vault remove --help")
 	case place.Pool == "":
 		return GivenUp{}, fail.PoolNotFound("this appliance", place.Pool, svc.Pools.Names(ctx))
 	case place.Appliance != svc.Me:
@@ -89,7 +89,7 @@ func (svc *Service) forgetRemotePool(ctx context.Context, place state.PolicyTarg
 	}
 	name := svc.Peers.NameOf(place.Appliance) + ":" + place.Pool
 	if holder, _ := inv.Member(place.Appliance); holder.Online && holder.Covers(place.Pool) {
-		return GivenUp{}, control.Errorf(control.CodePoolInUse, "pool %s is mounted. Unmount it first.", name)
+		return GivenUp{}, problem.Errorf(problem.CodePoolInUse, "pool %s is mounted. Unmount it first.", name)
 	}
 	r, done, err := svc.begin(ctx)
 	if err != nil {
@@ -107,7 +107,7 @@ func (svc *Service) forgetRemotePool(ctx context.Context, place state.PolicyTarg
 		return GivenUp{}, err
 	}
 	if len(users) == 0 && g.IsZero() {
-		return GivenUp{}, control.Errorf(control.CodePoolNotFound, "no task or policy sends copies to %s.", name).Hint("btrmesh task list")
+		return GivenUp{}, problem.Errorf(problem.CodePoolNotFound, "no task or policy sends copies to %s.", name).Hint("btrmesh task list")
 	}
 	return g, nil
 }
@@ -119,7 +119,7 @@ func (svc *Service) forgetFormerDisk(ctx context.Context, v pools.View, dry bool
 		return GivenUp{}, err
 	}
 	if len(left) == 0 {
-		return GivenUp{}, control.Errorf(control.CodePoolInUse, "pool %s is mounted at %s. Unmount it first.", v.Name, v.Path).
+		return GivenUp{}, problem.Errorf(problem.CodePoolInUse, "pool %s is mounted at %s. Unmount it first.", v.Name, v.Path).
 			Fact("to leave out its shares while it stays, give the policies --exclude %s", shell.Quote(placement.Literal(v.Name)+":*"))
 	}
 	g := GivenUp{Archived: withoutArchived(left)}
@@ -223,12 +223,12 @@ func checkUnwanted(r records, place state.PolicyTarget, name string, grants []st
 	lost := step.ForgetPool(name, true).String()
 	for _, p := range r.policies {
 		if slices.Contains(p.Targets, place) {
-			return control.Errorf(control.CodePoolInUse, "policy %s sends copies to pool %s. Edit or remove it first.", p.Name, name).
+			return problem.Errorf(problem.CodePoolInUse, "policy %s sends copies to pool %s. Edit or remove it first.", p.Name, name).
 				Hint(shell.Command("btrmesh policy show %s", p.Name)).Hint(lost)
 		}
 	}
 	if len(grants) > 0 {
-		return control.Errorf(control.CodePoolInUse, "other appliances may send copies to pool %s. End that with pool deny first.", name).
+		return problem.Errorf(problem.CodePoolInUse, "other appliances may send copies to pool %s. End that with pool deny first.", name).
 			Hint("btrmesh pool list").Hint(lost)
 	}
 	return nil

@@ -8,8 +8,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/wallclock"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -154,7 +154,7 @@ func (svc *Service) isRefusedByTarget(t state.Task) bool {
 	})
 	sourceFull := last.Args["full"] != ""
 	return err == nil && !sourceFull && slices.Contains([]string{
-		control.CodeNoSpace, control.CodeQuotaExceeded, control.CodeNotGranted,
-		control.CodePoolNotFound, control.CodePoolAbsent, control.CodeServiceOff,
+		problem.CodeNoSpace, problem.CodeQuotaExceeded, problem.CodeNotGranted,
+		problem.CodePoolNotFound, problem.CodePoolAbsent, problem.CodeServiceOff,
 	}, last.Code)
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
 )
@@ -48,11 +48,11 @@ func (e *DisabledError) Error() string { return "policy " + e.Policy + " is disa
 // It never narrows the selection of a policy or takes a target from it, apart from the exclusions in req.
 func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req Request, dry bool) (Protected, error) {
 	if req.All && len(shares) > 0 {
-		return Protected{}, control.Usage("--all cannot be used with the names of shares.")
+		return Protected{}, problem.Usage("--all cannot be used with the names of shares.")
 	}
 	selects := len(shares) > 0 || len(req.Shares) > 0 || req.Exclude != nil || req.Name != ""
 	if req.JoinRotation && (selects || len(req.Targets) == 0) {
-		return Protected{}, control.Usage("joining a rotation needs a disk, and takes no shares and no policy name.")
+		return Protected{}, problem.Usage("joining a rotation needs a disk, and takes no shares and no policy name.")
 	}
 	if err := checkRequest(req); err != nil {
 		return Protected{}, err

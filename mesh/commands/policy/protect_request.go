@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
@@ -39,10 +39,10 @@ func (w wish) extendNamed(p state.Policy) (Request, error) {
 	case w.canGivePlaceTo(p) && w.canJoin(p):
 		return w.givePlaceTo(p)
 	case !w.keepsTargets(p):
-		return Request{}, control.Usage("policy %s has other targets, and protect does not replace them.", p.Name).
+		return Request{}, problem.Usage("policy %s has other targets, and protect does not replace them.", p.Name).
 			Hint("btrmesh policy edit --help")
 	case !w.canJoin(p):
-		return Request{}, control.Usage("policy %s cannot include these shares; without --policy, they get their own.", p.Name)
+		return Request{}, problem.Usage("policy %s cannot include these shares; without --policy, they get their own.", p.Name)
 	}
 	return w.extend(p)
 }

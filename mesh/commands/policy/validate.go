@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state"
@@ -58,11 +58,11 @@ func newPolicy(req Request) (state.Policy, error) {
 	case state.CheckTask(req.Name) != nil || strings.HasPrefix(req.Name, "."):
 		return state.Policy{}, fail.BadName("a policy", req.Name, nil, "btrmesh policy add --help")
 	case !req.All && len(req.Shares) == 0:
-		return state.Policy{}, control.Usage("select the shares with --all or --share.")
+		return state.Policy{}, problem.Usage("select the shares with --all or --share.")
 	case req.Copies == 0 && len(req.Targets) == 0:
-		return state.Policy{}, control.Usage("give the number of --copies, or the targets with --to.")
+		return state.Policy{}, problem.Usage("give the number of --copies, or the targets with --to.")
 	case req.Set.EverySeconds == nil && req.Set.Schedule == nil:
-		return state.Policy{}, control.Usage("give a schedule with --every, --at or --schedule.")
+		return state.Policy{}, problem.Usage("give a schedule with --every, --at or --schedule.")
 	}
 	return edited(state.Policy{Name: req.Name, ReplaceAfter: defaultReplaceAfter, Settings: setting.Defaults(false)}, req)
 }
@@ -106,15 +106,15 @@ func checkRequest(req Request) error {
 	after := req.ReplaceAfterSeconds
 	switch {
 	case req.All && len(req.Shares) > 0:
-		return control.Usage("--all and --share cannot be used together.")
+		return problem.Usage("--all and --share cannot be used together.")
 	case req.Copies != 0 && len(req.Targets) > 0:
-		return control.Usage("--copies and --to cannot be used together.")
+		return problem.Usage("--copies and --to cannot be used together.")
 	case req.Copies < 0 || req.Copies > maxCopies || len(req.Targets) > maxCopies:
-		return control.Usage("a policy keeps 1 to %d copies.", maxCopies)
+		return problem.Usage("a policy keeps 1 to %d copies.", maxCopies)
 	case len(patterns) > MaxPatterns:
-		return control.Usage("a policy has at most %d patterns.", MaxPatterns)
+		return problem.Usage("a policy has at most %d patterns.", MaxPatterns)
 	case after != nil && *after != 0 && (*after < task.MinEverySeconds || *after > setting.MaxEverySeconds):
-		return control.Usage("--replace-after must be between 1m and 366d, or off.")
+		return problem.Usage("--replace-after must be between 1m and 366d, or off.")
 	}
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" || path.IsAbs(pattern) || len(pattern) > maxPatternBytes {
@@ -129,7 +129,7 @@ func checkTargets(p state.Policy) error {
 	const example = "for example: sudo btrmesh protect --to APPLIANCE:usb1 --to APPLIANCE:usb2 --away 14d"
 	rotates := p.Settings.MayBeAway()
 	if rotates && !namesPools(p) {
-		return control.Usage("--away needs each disk to be named with --to APPLIANCE:POOL.").Hint(example)
+		return problem.Usage("--away needs each disk to be named with --to APPLIANCE:POOL.").Hint(example)
 	}
 	if len(p.Targets) == 0 {
 		return setting.CheckPlace(p.Settings, "")
@@ -142,9 +142,9 @@ func checkTargets(p state.Policy) error {
 			switch {
 			case other.Holder() != t.Holder():
 			case !rotates:
-				return control.Usage("the targets of a policy must be different appliances or vaults, unless they are disks that you rotate.").Hint(example)
+				return problem.Usage("the targets of a policy must be different appliances or vaults, unless they are disks that you rotate.").Hint(example)
 			case strings.EqualFold(other.Pool, t.Pool):
-				return control.Usage("the pool %.63q is named twice.", t.Pool)
+				return problem.Usage("the pool %.63q is named twice.", t.Pool)
 			}
 		}
 	}
@@ -168,7 +168,7 @@ func Check(p state.Policy) error {
 	replaceAfter := new(int64(p.ReplaceAfter / time.Second))
 	req := Request{Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies, ReplaceAfterSeconds: replaceAfter}
 	if len(p.Targets) > 0 && int64(len(p.Targets)) != p.Copies {
-		return control.Usage("policy %.63q is inconsistent.", p.Name)
+		return problem.Usage("policy %.63q is inconsistent.", p.Name)
 	}
 	return cmp.Or(tasks.CheckName(p.Name), checkRequest(req), setting.Check(&p.Settings))
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -148,11 +148,11 @@ func (t Terms) check() error {
 	isOutside := func(value *int64, most int64) bool { return value != nil && (*value < 0 || *value > most) }
 	switch {
 	case isOutside(t.QuotaBytes, math.MaxInt64), isOutside(t.MinKeepSeconds, math.MaxInt64):
-		return control.Usage("the quota and the minimum age cannot be negative.")
+		return problem.Usage("the quota and the minimum age cannot be negative.")
 	case isOutside(t.MinKeepSeconds, int64(math.MaxInt64/time.Second)):
-		return control.Usage("the minimum age must be under 292 years.")
+		return problem.Usage("the minimum age must be under 292 years.")
 	case isOutside(t.GuardPercent, 100):
-		return control.Usage("the threshold of the guard must be between 1 and 100 percent.")
+		return problem.Usage("the threshold of the guard must be between 1 and 100 percent.")
 	}
 	return nil
 }

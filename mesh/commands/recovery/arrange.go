@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 )
@@ -80,7 +80,7 @@ func (s *lostShare) isPartOfAny(others []*lostShare) bool {
 func (p *recoveryPlan) checkName(name string, tasks []state.Task) error {
 	for _, s := range outlineOf(p.shares).At(name).Around() {
 		if s.present.IsZero() {
-			return control.Usage("%s lies inside %s, and comes back with it.", name, s.name).
+			return problem.Usage("%s lies inside %s, and comes back with it.", name, s.name).
 				Hint(step.Recover(s.name).String())
 		}
 	}
@@ -89,7 +89,7 @@ func (p *recoveryPlan) checkName(name string, tasks []state.Task) error {
 	if isLost || isLeftOut || slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Share == name }) {
 		return nil
 	}
-	e := control.Errorf(control.CodeShareNotFound, "no copy of a share called %.80q was found.", name)
+	e := problem.Errorf(problem.CodeShareNotFound, "no copy of a share called %.80q was found.", name)
 	if len(p.shares) > 0 {
 		e = e.Fact("these can be recovered: %s", btrfs.Some(outlineOf(p.shares).RootNames()))
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 
@@ -31,8 +31,8 @@ func TestPlan_Arrange(t *testing.T) {
 		"the large one waits":    {"", 40, "docs videos photos photos/raw [photos]"},
 		"the sum counts":         {"", 79, "docs photos photos/raw videos [videos]"},
 		"the order of the owner": {"videos photos", 80, "videos photos photos/raw [docs]"},
-		"a part alone":           {"photos/raw", 80, control.CodeUsage},
-		"an unknown name":        {"photo", 80, control.CodeShareNotFound},
+		"a part alone":           {"photos/raw", 80, problem.CodeUsage},
+		"an unknown name":        {"photo", 80, problem.CodeShareNotFound},
 		"a share that is here":   {"music", 80, "[docs photos videos]"},
 	} {
 		p := planOfThree(c.free)
@@ -46,7 +46,7 @@ func TestPlan_Arrange(t *testing.T) {
 			words = append(words, fmt.Sprint(n.Names))
 		}
 		if err != nil {
-			words = []string{control.AsError(err).Code}
+			words = []string{problem.AsError(err).Code}
 		}
 		if got := strings.Join(words, " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/ignore"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"

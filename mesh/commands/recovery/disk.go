@@ -10,11 +10,11 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -41,7 +41,7 @@ func (svc *Service) openDisk(ctx context.Context, dir string) (backupDisk, error
 		return backupDisk{}, err
 	}
 	if !view.There.Used {
-		e := control.Errorf(control.CodeReplicaNotFound, "no btrfs disk with copies is mounted at %.200s.", dir)
+		e := problem.Errorf(problem.CodeReplicaNotFound, "no btrfs disk with copies is mounted at %.200s.", dir)
 		if isSubvolume := !view.There.UUID.IsZero() && !view.There.Top; isSubvolume && view.Path != "/" {
 			e = e.Fact("only a subvolume is mounted there, and the copies may be at the top level").Hint(view.RemountTop())
 		}
@@ -86,7 +86,7 @@ func (svc *Service) separateNamesakes(ctx context.Context, d *backupDisk) error 
 // viewOfDisk returns the pool whose file system is mounted at dir, or else a view without a state.
 func (svc *Service) viewOfDisk(dir string) (pools.View, error) {
 	if !filepath.IsAbs(dir) {
-		return pools.View{}, control.Usage("give the absolute path at which the disk is mounted.")
+		return pools.View{}, problem.Usage("give the absolute path at which the disk is mounted.")
 	}
 	svc.Pools.Decide() // it may just have been mounted
 	all := svc.Pools.List()
@@ -121,11 +121,11 @@ func (svc *Service) lostReplicas(ctx context.Context, d backupDisk) ([]inventory
 		})
 	}
 	if len(lost)+len(own) == 0 {
-		return nil, control.Errorf(control.CodeReplicaNotFound, "the disk at %s has no copies of a lost appliance.", d.Path).
+		return nil, problem.Errorf(problem.CodeReplicaNotFound, "the disk at %s has no copies of a lost appliance.", d.Path).
 			Hint(d.view.ListFromDisk())
 	}
 	if slices.ContainsFunc(lost, func(r inventory.Replica) bool { return r.Source != lost[0].Source }) {
-		return nil, control.Usage("the disk at %s has the copies of several appliances. Choose the one that is lost.", d.Path).
+		return nil, problem.Usage("the disk at %s has the copies of several appliances. Choose the one that is lost.", d.Path).
 			Hint(d.view.ListFromDisk()).Hint(step.Adopt(d.Name).String()).
 			Hint(step.Replace("OLD", svc.Name()).String())
 	}
@@ -192,7 +192,7 @@ func (p *recoveryPlan) checkBlocked() error {
 	if len(wanted) == 0 {
 		return nil
 	}
-	e := control.Errorf(control.CodeRestoreIncomplete, "recovered %s, but left out %s.", countShares(len(p.shares)), countShares(len(wanted)))
+	e := problem.Errorf(problem.CodeRestoreIncomplete, "recovered %s, but left out %s.", countShares(len(p.shares)), countShares(len(wanted)))
 	for _, s := range wanted {
 		e = e.Fact("%s: this appliance has copied a share of that name with files of its own; both copies stay", s.name).
 			Hint(shell.Command("to get the old files: sudo btrmesh restore %s --from %s --to DIRECTORY", s.replica, s.disk))

@@ -7,9 +7,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/vaultpool"
@@ -90,7 +90,7 @@ func (p *recoveryPlan) dependsOn(gap model.Gap) bool {
 }
 
 // isNotFound reports whether a share cannot be restored because the searched places lack a snapshot of it or of a part.
-func isNotFound(problem error) bool {
-	e, isExplained := errors.AsType[*control.Error](problem)
-	return isExplained && (e.Code == control.CodePeerUnreachable || e.Code == control.CodePartMissing)
+func isNotFound(trouble error) bool {
+	e, isExplained := errors.AsType[*problem.Error](trouble)
+	return isExplained && (e.Code == problem.CodePeerUnreachable || e.Code == problem.CodePartMissing)
 }

@@ -12,9 +12,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
@@ -63,9 +63,9 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare) e
 		s.vacant = false
 	}
 	if fallback != "" {
-		return control.Usage("pool %s holds its replica; choose another pool with --pool", fallback)
+		return problem.Usage("pool %s holds its replica; choose another pool with --pool", fallback)
 	}
-	return control.Usage("choose a pool for it with --pool")
+	return problem.Usage("choose a pool for it with --pool")
 }
 
 // returnedCopy returns the local replica through which a failback has brought s here.
@@ -128,7 +128,7 @@ func (svc *Service) findPresent(ctx context.Context, p *recoveryPlan, s *lostSha
 		s.present = btrfs.UUID{}
 	case !s.present.IsZero():
 	case !filepath.IsLocal(s.name) || errors.Is(nameErr, fs.ErrInvalid):
-		return control.Usage("its name is not valid")
+		return problem.Usage("its name is not valid")
 	case nameErr == nil:
 		return nameTaken(named)
 	}

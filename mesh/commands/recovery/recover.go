@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"btrmesh/files/browse"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/advice"
@@ -152,7 +152,7 @@ func (r *recovering) refusal(ctx context.Context) error {
 	for _, s := range r.plan.shares {
 		s.problem = cmp.Or(s.problem, errOuterFailed)
 	}
-	return control.AsError(r.shortfall(ctx, r.plan.shares)).Fact("nothing was changed")
+	return problem.AsError(r.shortfall(ctx, r.plan.shares)).Fact("nothing was changed")
 }
 
 // reserveNames stores the tasks of the remaining shares whose names are in use. Otherwise a policy would continue their
@@ -176,10 +176,10 @@ func (r *recovering) reserveNames(ctx context.Context, remaining []*lostShare) e
 
 // shortfall returns the error for a recovery that has ended without everything, or nil.
 func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
-	var e *control.Error
+	var e *problem.Error
 	switch {
 	case len(failed) > 0:
-		e = control.Errorf(control.CodeRunFailed, "%d of %s could not be recovered.", len(failed), countShares(len(r.plan.shares)))
+		e = problem.Errorf(problem.CodeRunFailed, "%d of %s could not be recovered.", len(failed), countShares(len(r.plan.shares)))
 		for _, s := range failed {
 			e = e.Fact("%s: %s", s.name, restore.Reason(s.problem))
 		}
@@ -192,7 +192,7 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 	case !r.skipped.IsZero():
 		return restore.WithGaps(fail.FilesSkipped("the data", r.skipped.Files, r.skipped.More), r.plan.gaps)
 	case len(r.plan.gaps) > 0:
-		e = control.Errorf(control.CodeRestoreIncomplete, "recovered %s, but other shares or newer snapshots may exist.",
+		e = problem.Errorf(problem.CodeRestoreIncomplete, "recovered %s, but other shares or newer snapshots may exist.",
 			countShares(len(r.plan.shares)))
 	default:
 		return nil
@@ -213,18 +213,18 @@ func (r *recovering) checkAdopted(ctx context.Context) error {
 	if len(left) == 0 {
 		return nil
 	}
-	problem := "the new disk of pool %s needs your consent before a failback."
+	trouble := "the new disk of pool %s needs your consent before a failback."
 	if len(r.plan.grants) > 0 {
-		problem = "the disk of pool %s needs your consent before it receives copies."
+		trouble = "the disk of pool %s needs your consent before it receives copies."
 	}
-	return control.Errorf(control.CodeRestoreIncomplete, problem, left[0].Name).
+	return problem.Errorf(problem.CodeRestoreIncomplete, trouble, left[0].Name).
 		Hint(r.repetition(ctx, nil).Intro("to use it").String())
 }
 
 // repetition returns the command that continues the recovery of the failed shares.
 func (r *recovering) repetition(ctx context.Context, failed []*lostShare) step.Step {
 	failedWith := func(code string) bool {
-		return slices.ContainsFunc(failed, func(s *lostShare) bool { return control.AsError(s.problem).Code == code })
+		return slices.ContainsFunc(failed, func(s *lostShare) bool { return problem.AsError(s.problem).Code == code })
 	}
 	given := r.plan.options
 	from := given.Disk
@@ -233,8 +233,8 @@ func (r *recovering) repetition(ctx context.Context, failed []*lostShare) step.S
 	}
 	return step.RecoverFrom(from, given.Shares...).With(step.Pool, given.Pool).
 		Switch(step.Yes, len(r.poolsToAdopt(ctx, r.plan)) > 0).
-		Switch(step.AllowMissing, given.Accept.Missing || failedWith(control.CodePartMissing)).
-		Switch(step.SkipDamaged, given.Accept.Damage || failedWith(control.CodeSnapshotDamaged))
+		Switch(step.AllowMissing, given.Accept.Missing || failedWith(problem.CodePartMissing)).
+		Switch(step.SkipDamaged, given.Accept.Damage || failedWith(problem.CodeSnapshotDamaged))
 }
 
 func countShares(n int) string {
@@ -245,8 +245,8 @@ func countShares(n int) string {
 }
 
 // withHintsAsFacts makes Reason include the hints of a problem.
-func withHintsAsFacts(problem error) error {
-	e := *control.AsError(problem)
+func withHintsAsFacts(trouble error) error {
+	e := *problem.AsError(trouble)
 	e.Facts = slices.Concat(e.Facts, e.Hints)
 	return &e
 }

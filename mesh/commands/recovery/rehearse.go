@@ -12,11 +12,11 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -104,9 +104,9 @@ func (r *rehearsing) run(ctx context.Context) error {
 	}
 	switch {
 	case len(failed) > 0:
-		return control.Errorf(control.CodeRunFailed, "%s did not pass the recovery test.", btrfs.Some(failed))
+		return problem.Errorf(problem.CodeRunFailed, "%s did not pass the recovery test.", btrfs.Some(failed))
 	case len(r.result.Places) == 0:
-		return control.Errorf(control.CodePoolAbsent, "nothing was tested, because all disks are unplugged.")
+		return problem.Errorf(problem.CodePoolAbsent, "nothing was tested, because all disks are unplugged.")
 	}
 	return nil
 }
@@ -170,15 +170,15 @@ func (r *rehearsing) selectPlaces() ([]place, error) {
 	}
 	gaps := r.survey.finder.AllGaps()
 	if wanted := r.survey.options.Place; wanted != "" && len(names) == 0 {
-		return nil, control.Errorf(control.CodeReplicaNotFound, "no place called %.80q has such copies.", wanted).Hint("btrmesh status")
+		return nil, problem.Errorf(problem.CodeReplicaNotFound, "no place called %.80q has such copies.", wanted).Hint("btrmesh status")
 	}
 	for _, name := range r.survey.options.Shares {
 		if !shares[name] {
-			return nil, restore.WithGaps(control.Errorf(control.CodeShareNotFound, "no copy of a share called %.80q was found.", name), gaps)
+			return nil, restore.WithGaps(problem.Errorf(problem.CodeShareNotFound, "no copy of a share called %.80q was found.", name), gaps)
 		}
 	}
 	if len(names) == 0 {
-		e := control.Errorf(control.CodeReplicaNotFound, "no copies were found to test.")
+		e := problem.Errorf(problem.CodeReplicaNotFound, "no copies were found to test.")
 		return nil, restore.WithGaps(e, gaps).Hint(step.TestRecovery(step.Location).Intro("for a vault or disk of another appliance").String())
 	}
 	return slices.SortedFunc(maps.Keys(names), func(a, b place) int { return cmp.Compare(names[a], names[b]) }), nil
@@ -242,7 +242,7 @@ func (r *rehearsing) testShares(ctx context.Context, test *placeTest, shelves []
 		}
 		if err != nil {
 			test.Failures = append(test.Failures, s.ShareName()+": "+restore.Reason(err))
-			test.hasFaultyCopy = test.hasFaultyCopy || !slices.Contains(restore.Obstacles, control.AsError(err).Code)
+			test.hasFaultyCopy = test.hasFaultyCopy || !slices.Contains(restore.Obstacles, problem.AsError(err).Code)
 		}
 	}
 }
@@ -269,10 +269,10 @@ func (r *rehearsing) testShare(ctx context.Context, f *restore.Finder, s *restor
 		return result.Planned, err
 	}
 	if i := slices.IndexFunc(result.Plan.Parts, func(p restore.PlannedPart) bool { return p.Damage }); i >= 0 {
-		return result.Planned, control.Errorf(control.CodeSnapshotDamaged, "the newest snapshot of %s is damaged.", result.Plan.Parts[i].Name)
+		return result.Planned, problem.Errorf(problem.CodeSnapshotDamaged, "the newest snapshot of %s is damaged.", result.Plan.Parts[i].Name)
 	}
 	if nesting.ContentOf(result.Parts) == model.Emptied {
-		return result.Planned, control.Errorf(control.CodeRestoreIncomplete, "the patterns leave out every file.")
+		return result.Planned, problem.Errorf(problem.CodeRestoreIncomplete, "the patterns leave out every file.")
 	}
 	return result.Planned, result.Incomplete(o.As)
 }
@@ -290,7 +290,7 @@ func (r *rehearsing) scratchPool(s *restore.Shelf) (pools.View, error) {
 	if len(candidates) == 1 && given == "" {
 		return candidates[0], nil
 	}
-	return pools.View{}, control.Usage("choose a writable pool other than that of the copy with --pool")
+	return pools.View{}, problem.Usage("choose a writable pool other than that of the copy with --pool")
 }
 
 // record stores the result for status. Only a test of all shares counts as a pass.

@@ -9,10 +9,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
@@ -113,7 +113,7 @@ func (svc *Service) deleteIfEmpty(ctx context.Context, r inventory.Replica, dry 
 		return err
 	}
 	if !isEmpty {
-		return control.Usage("%s already has its own replica called %s in pool %s.", r.From, r.Share, r.Pool.Name).
+		return problem.Usage("%s already has its own replica called %s in pool %s.", r.From, r.Share, r.Pool.Name).
 			Fact("move the files of that share elsewhere, disable its task and delete the replica; then repeat the command").
 			Hint(shell.Command("on %s: sudo btrmesh task disable %s", r.From, r.Newest().Task))
 	}
@@ -134,12 +134,12 @@ func (svc *Service) checkLost(ctx context.Context, lost state.Peer) error {
 		return nil
 	}
 	if svc.Peers.Get(lost.ID).Unreachable {
-		return control.Usage("%s still answers other members. Shut it down before you replace it.", lost.Name).
+		return problem.Usage("%s still answers other members. Shut it down before you replace it.", lost.Name).
 			Hint(shell.Command("btrmesh ping %s", lost.Name))
 	}
 	if svc.Peers.Get(lost.ID).Online {
 		if _, err := svc.Contact.Ping(ctx, lost); err == nil {
-			return control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
+			return problem.Usage("%s is online. Shut it down before you replace it.", lost.Name)
 		}
 	}
 	return nil

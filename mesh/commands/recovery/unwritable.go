@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 
@@ -28,8 +28,8 @@ func (r *recovering) unwritablePlaces() (notices []restore.Notice, err error) {
 	}
 	for _, v := range r.VaultJobs.Vaults.All() {
 		writesHere := func(t state.Task) bool { return t.Enabled && t.Target == r.Me && t.TargetPool == v.PoolName() }
-		if problem := v.WriteProblem(); problem != nil && slices.ContainsFunc(tasks, writesHere) {
-			note(v.Name(), strings.TrimSuffix(control.AsError(problem).Msg, "."))
+		if trouble := v.WriteProblem(); trouble != nil && slices.ContainsFunc(tasks, writesHere) {
+			note(v.Name(), strings.TrimSuffix(problem.AsError(trouble).Msg, "."))
 		}
 	}
 	return notices, nil

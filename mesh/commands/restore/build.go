@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/browse"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 )
 
 // Placed is one subvolume of a built share.

@@ -7,9 +7,9 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 )
 
@@ -176,7 +176,7 @@ func (f *Finder) checkIntact(s model.Snapshot, subject string) error {
 }
 
 // WithGaps names the places that could not be searched.
-func WithGaps(e *control.Error, gaps []model.Gap) *control.Error {
+func WithGaps(e *problem.Error, gaps []model.Gap) *problem.Error {
 	for _, gap := range gaps {
 		place := gap.Appliance
 		if gap.Pool != "" {

@@ -5,7 +5,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 func TestSelector_Choose(t *testing.T) {
@@ -58,19 +58,19 @@ func TestFinder_Check(t *testing.T) {
 	}{
 		"intact part":                 {part: nesting.Part{State: nesting.Found, Snapshot: history[0]}},
 		"excluded part":               {part: nesting.Part{State: nesting.Excluded}},
-		"missing part":                {want: control.CodePartMissing},
+		"missing part":                {want: problem.CodePartMissing},
 		"missing and accepted":        {accept: Tolerance{Missing: true}},
-		"only damage is accepted":     {accept: Tolerance{Damage: true}.WithUncopied(), want: control.CodePartMissing},
+		"only damage is accepted":     {accept: Tolerance{Damage: true}.WithUncopied(), want: problem.CodePartMissing},
 		"perhaps no part":             {part: nesting.Part{Tentative: true}},
 		"never copied, in a restore":  {part: nesting.Part{Uncopied: true}, accept: Tolerance{}.WithUncopied()},
-		"never copied, in a rollback": {part: nesting.Part{Uncopied: true}, want: control.CodePartMissing},
-		"damaged part":                {part: damaged, accept: Tolerance{Missing: true}, want: control.CodeSnapshotDamaged},
+		"never copied, in a rollback": {part: nesting.Part{Uncopied: true}, want: problem.CodePartMissing},
+		"damaged part":                {part: damaged, accept: Tolerance{Missing: true}, want: problem.CodeSnapshotDamaged},
 		"damaged and accepted":        {part: damaged, accept: Tolerance{Damage: true}},
 	} {
 		code := ""
 		chosen := Choice{RestorePoint: nesting.RestorePoint{Root: history[0], Parts: []nesting.Part{c.part}}}
 		if err := finderOf(history).Check(chosen, "photos", c.accept); err != nil {
-			code = control.AsError(err).Code
+			code = problem.AsError(err).Code
 		}
 		if code != c.want {
 			t.Errorf("%s: got %q, want %q", name, code, c.want)

@@ -14,9 +14,9 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/replication/places"
@@ -84,7 +84,7 @@ func (x Fetcher) Obtain(ctx context.Context, copies []StoredCopy, how Transfer, 
 // isSendFailure reports whether a holder could not produce a stream although it can read the snapshot. The kernel fails on
 // some series of directory renames, more often when the parent is the newer snapshot.
 func isSendFailure(err error) bool {
-	return err != nil && !errors.Is(err, places.ErrUnreadable) && control.AsError(err).Code == control.CodeRunFailed
+	return err != nil && !errors.Is(err, places.ErrUnreadable) && problem.AsError(err).Code == problem.CodeRunFailed
 }
 
 func (x Fetcher) noteDamage(ctx context.Context, c StoredCopy, cause error) {

@@ -9,9 +9,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 )
@@ -198,7 +198,7 @@ func (o *Order) chooseBeforePart(notFound error) (Choice, error) {
 		return Choice{}, notFound
 	}
 	if o.Folder != "" {
-		return Choice{}, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", c.Root.Name, part.Name).
+		return Choice{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", c.Root.Name, part.Name).
 			Fact("a restore brings back the files of a folder in it and keeps new ones; a rollback of %s also removes those", part.Name).
 			Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", path.Join(part.Name, o.Folder), c.Root.Name))
 	}

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 )
@@ -34,8 +34,8 @@ func (svc *Service) shareExists(ctx context.Context, pool *pools.Pool, name stri
 // WithoutOtherName adapts an error about the name of a new share to a command that has no --as. The hint moves to the command
 // instead, unless that is empty.
 func WithoutOtherName(err error, instead string) error {
-	e, isKnown := errors.AsType[*control.Error](err)
-	if !isKnown || (e.Code != control.CodeShareExists && e.Code != control.CodeBadName) {
+	e, isKnown := errors.AsType[*problem.Error](err)
+	if !isKnown || (e.Code != problem.CodeShareExists && e.Code != problem.CodeBadName) {
 		return err
 	}
 	adapted := *e
@@ -95,9 +95,9 @@ func (svc *Service) makeShare(ctx context.Context, pool *pools.Pool, as string, 
 	case errors.Is(err, fs.ErrExist):
 		return svc.shareExists(ctx, pool, as)
 	case errors.Is(err, fs.ErrInvalid):
-		return control.Usage("%q cannot be a share.", as)
+		return problem.Usage("%q cannot be a share.", as)
 	case errors.Is(err, fs.ErrNotExist):
-		return control.Usage("the parent directory of share %q does not exist in pool %s.", as, pool.Name)
+		return problem.Usage("the parent directory of share %q does not exist in pool %s.", as, pool.Name)
 	}
 	return err
 }
@@ -136,7 +136,7 @@ func (o *Order) prepareWithParents(ctx context.Context) (Planned, error) {
 	}
 	for _, outer := range o.Finder.outline().At(o.As).Around() {
 		if _, err := os.Lstat(path.Join(o.Pool.Path, outer.Share)); err != nil && outer.Enabled {
-			return Planned{}, control.Usage("%s lies in %s, which is gone too. Restore that first.", o.As, outer.Share).
+			return Planned{}, problem.Usage("%s lies in %s, which is gone too. Restore that first.", o.As, outer.Share).
 				Hint(shell.Command("sudo btrmesh task restore %s --as %s", outer.Name, outer.Share))
 		}
 	}

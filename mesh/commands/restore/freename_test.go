@@ -3,7 +3,7 @@ package restore
 import (
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/test/support/btrfstest"
 )
@@ -15,11 +15,11 @@ func TestMakeShare_NeverOverwrites(t *testing.T) {
 	}
 	pool := &pools.Pool{Name: "tank", Path: t.TempDir(), Shares: fake}
 	for name, want := range map[string]string{
-		"new": "", "photos": control.CodeShareExists, "../out": control.CodeUsage, ".btrmesh/x": control.CodeUsage,
+		"new": "", "photos": problem.CodeShareExists, "../out": problem.CodeUsage, ".btrmesh/x": problem.CodeUsage,
 	} {
 		created, code := false, ""
 		if err := New(Deps{}).makeShare(t.Context(), pool, name, func() error { created = true; return nil }); err != nil {
-			code = control.AsError(err).Code
+			code = problem.AsError(err).Code
 		}
 		if code != want || created != (want == "") {
 			t.Errorf("%s: created %v with code %q, want code %q", name, created, code, want)

@@ -6,9 +6,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 )
 
 // IsInFolder reports whether a path of a share lies in a folder. "" stands for the whole share.
@@ -21,7 +21,7 @@ func (o *Order) limitToFolder(c Choice) (Choice, error) {
 			continue
 		}
 		name := path.Join(o.As, part.Path)
-		e := control.Usage("%s was a subvolume at the time of snapshot %s, so it can only return as a whole.", name, c.Root.Name)
+		e := problem.Usage("%s was a subvolume at the time of snapshot %s, so it can only return as a whole.", name, c.Root.Name)
 		if part.State == nesting.Found {
 			e = e.Hint(step.RollBack(name, part.Snapshot.Name).String())
 		}

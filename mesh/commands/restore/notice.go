@@ -10,8 +10,8 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 
@@ -159,10 +159,10 @@ type LastCopy struct {
 }
 
 // Reason returns the problem of a share as one line.
-func Reason(problem error) string {
-	e, isExplained := errors.AsType[*control.Error](problem)
+func Reason(trouble error) string {
+	e, isExplained := errors.AsType[*problem.Error](trouble)
 	if !isExplained {
-		return problem.Error()
+		return trouble.Error()
 	}
 	return strings.Join(append([]string{strings.TrimSuffix(e.Msg, ".")}, e.Facts...), "; ")
 }

@@ -5,7 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"

@@ -6,9 +6,10 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -22,8 +23,8 @@ func (o *Order) Rehearse(ctx context.Context) (Built, error) {
 		return Built{Planned: p}, err
 	}
 	if space := p.Plan.Space[0]; !space.Fits() {
-		return Built{Planned: p}, control.Errorf(control.CodeNoSpace, "the test needs %s, and pool %s has %s free.",
-			control.Size(uint64(space.Need)), space.Pool, control.Size(uint64(space.Free)))
+		return Built{Planned: p}, problem.Errorf(problem.CodeNoSpace, "the test needs %s, and pool %s has %s free.",
+			quantity.Size(uint64(space.Need)), space.Pool, quantity.Size(uint64(space.Free)))
 	}
 	result, err := o.Assemble(ctx, p, func(*Assembling) error { return nil })
 	if err != nil {
@@ -58,7 +59,7 @@ func (svc *Service) TestReplica(ctx context.Context, r inventory.Replica, allowM
 	test := ReplicaTest{Outcome: result.outcome()}
 	switch {
 	case err == nil:
-	case slices.Contains(Obstacles, control.AsError(err).Code), control.AsError(err).Code == control.CodeSnapshotDamaged:
+	case slices.Contains(Obstacles, problem.AsError(err).Code), problem.AsError(err).Code == problem.CodeSnapshotDamaged:
 		test.Notices = append(test.Notices, Notice{Kind: NotAssembled, Problem: Reason(err)})
 		return test, nil
 	default:
@@ -123,5 +124,5 @@ func (svc *Service) rehearseReplica(ctx context.Context, r inventory.Replica, re
 
 // Obstacles are the codes of the errors that keep a test from running, and say nothing about the copy.
 var Obstacles = []string{
-	control.CodeUsage, control.CodeNoSpace, control.CodePoolAbsent, control.CodePeerUnreachable, control.CodeOperationRunning,
+	problem.CodeUsage, problem.CodeNoSpace, problem.CodePoolAbsent, problem.CodePeerUnreachable, problem.CodeOperationRunning,
 }

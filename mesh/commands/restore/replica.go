@@ -12,9 +12,9 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
 	"btrmesh/files/browse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -82,7 +82,7 @@ func (b Built) Restored() Restored {
 func (svc *Service) poolToRestore(ctx context.Context, r inventory.Replica, given string) (pools.View, error) {
 	if !r.Pool.IsVault() {
 		if given != "" && given != r.Pool.Name {
-			return pools.View{}, control.Usage("%s can be restored only in its own pool, %s.", r.Address, r.Pool.Name)
+			return pools.View{}, problem.Usage("%s can be restored only in its own pool, %s.", r.Address, r.Pool.Name)
 		}
 		return r.Pool, nil
 	}
@@ -96,7 +96,7 @@ func (svc *Service) poolToRestore(ctx context.Context, r inventory.Replica, give
 	case len(all) == 1:
 		return all[0], nil
 	}
-	return pools.View{}, control.Usage("choose a pool for the new share with --pool.")
+	return pools.View{}, problem.Usage("choose a pool for the new share with --pool.")
 }
 
 // StoredReplica returns the replica beside root that a subvolume is sent to.
@@ -186,7 +186,7 @@ func (o *Order) chooseModified(history []model.Snapshot) (Choice, error) {
 		return Choice{}, fail.SnapshotNotFound(o.Finder.Shelves[0].Task.Name, o.Snapshot.Text, newestNames(history))
 	}
 	if damage := history[i].Damage; damage.Condition() != model.Intact {
-		return Choice{}, control.Errorf(control.CodeSnapshotDamaged, "snapshot %s of %s is damaged, and it changed after it was received.",
+		return Choice{}, problem.Errorf(problem.CodeSnapshotDamaged, "snapshot %s of %s is damaged, and it changed after it was received.",
 			stored[i].Dir, o.Subject)
 	}
 	return Choice{RestorePoint: nesting.RestorePoint{Root: history[i]}, Named: !o.Snapshot.IsNewest(), modified: &stored[i]}, nil

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/stall"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/shares"
 )

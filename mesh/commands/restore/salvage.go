@@ -10,7 +10,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/browse"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/replication/places"
 )
 

@@ -9,10 +9,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -95,11 +95,11 @@ func (o *Order) checkSearch(history []model.Snapshot, chosen model.Snapshot, fou
 	listHint := shell.Command("btrmesh snapshot list %s", t.Name)
 	switch {
 	case len(gaps) > 0 && !found:
-		e := control.Errorf(control.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",
+		e := problem.Errorf(problem.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",
 			describeWanted(o.Snapshot), t.Share)
 		return WithGaps(e, gaps).Hint(listHint)
 	case len(hiding) > 0:
-		e := control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", hiding[0].Appliance)
+		e := problem.Errorf(problem.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", hiding[0].Appliance)
 		return WithGaps(e, hiding).Fact("the closest that was found is %s", chosen.Name).Hint(listHint)
 	case found:
 		return nil
@@ -110,7 +110,7 @@ func (o *Order) checkSearch(history []model.Snapshot, chosen model.Snapshot, fou
 		}
 		return e
 	case t.LocalOnly:
-		return control.Errorf(control.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.",
+		return problem.Errorf(problem.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.",
 			t.Name, cmp.Or(o.Snapshot.Text, t.LastCommitted)).Hint(listHint)
 	default:
 		return fail.SnapshotNotFound(t.Name, o.Snapshot.Text, newestNames(history))

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/replication/vaultpool"
@@ -66,7 +66,7 @@ func (svc *Service) PreviewTaskRestore(ctx context.Context, t state.Task, req Re
 	return svc.restoreTask(ctx, t, req, Progress{}, true)
 }
 
-func errNoName() error { return control.Usage("give the name of the restored share with --as.") }
+func errNoName() error { return problem.Usage("give the name of the restored share with --as.") }
 
 // RunningRestore returns the running restore of a task, or nil.
 func (svc *Service) RunningRestore(t state.Task) *operation.Handle[Outcome] {
@@ -116,7 +116,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 	}
 	if isHidden := func(n Notice) bool { return n.Kind == NewerMayExist }; slices.ContainsFunc(result.Notices, isHidden) {
 		result.Notices = slices.DeleteFunc(result.Notices, isHidden)
-		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
+		e := problem.Errorf(problem.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
 			req.As, result.Root.Name)
 		hint := shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name)
 		return result.outcome(), WithGaps(e, result.Plan.Gaps).Hint(hint)

@@ -9,9 +9,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 )
 
 // A part that was a folder at the time of the snapshot stays a subvolume, and gets the files of that folder. The
@@ -28,7 +28,7 @@ func (p *Plan) planAroundFolders(ctx context.Context, outer *Step, r btrfs.Rever
 		}
 		inner := p.stepAt(path.Join(outer.Path, conflict.Path))
 		if inner == nil {
-			return files, errPartWithoutTask(control.CodeShareExists, path.Join(outer.Live.Name, conflict.Path))
+			return files, errPartWithoutTask(problem.CodeShareExists, path.Join(outer.Live.Name, conflict.Path))
 		}
 		hasOwnSnapshot := inner.HasSnapshot() && !inner.isInherited && inner.outer != outer
 		if hasOwnSnapshot || r.Moved.Contains(conflict.Path) {
@@ -56,7 +56,7 @@ func (p *Plan) previewFolders(outer *Step) error {
 		isNewer := p.replaceNewerNotice(at, restore.PartMayGetFolder)
 		isHere := func(folder btrfs.ConvertedFolder) bool { return folder.InPlace && folder.Path == rel }
 		if isNewer && slices.ContainsFunc(converted, isHere) && p.stepAt(at) == nil {
-			return errPartWithoutTask(control.CodeShareExists, path.Join(outer.Live.Name, rel))
+			return errPartWithoutTask(problem.CodeShareExists, path.Join(outer.Live.Name, rel))
 		}
 	}
 	return nil
@@ -91,9 +91,9 @@ func (p *Plan) stepAt(at string) *Step {
 	return nil
 }
 
-// errPartWithoutTask takes control.CodePartMissing only where --allow-missing helps.
+// errPartWithoutTask takes problem.CodePartMissing only where --allow-missing helps.
 func errPartWithoutTask(code, name string) error {
-	return control.Errorf(code, "the nested subvolume %s has no task, so its present state cannot be saved.", name).
+	return problem.Errorf(code, "the nested subvolume %s has no task, so its present state cannot be saved.", name).
 		Hint(shell.Command("sudo btrmesh protect %s", name))
 }
 

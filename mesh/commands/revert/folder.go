@@ -7,9 +7,9 @@ import (
 	"path"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 )
@@ -44,10 +44,10 @@ func (p *Plan) explainFolder(err error) error {
 	pattern := root.Snapshot.Provenance.Ignored.PatternFor(cmp.Or(p.Folder, root.dir))
 	switch {
 	case errors.Is(err, btrfs.ErrNoFolder) && pattern != "":
-		return control.Errorf(control.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",
+		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",
 			root.Snapshot.Name, name, pattern).Hint(shell.Command("sudo btrmesh file versions %s", name))
 	case errors.Is(err, btrfs.ErrNoFolder):
-		return control.Errorf(control.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", root.Snapshot.Name, name).
+		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", root.Snapshot.Name, name).
 			Fact("for a single file, use btrmesh restore").Hint(shell.Command("sudo btrmesh file versions %s", name))
 	case errors.Is(err, btrfs.ErrFolderBlocked):
 		return fail.BadDestination(name, btrfs.ErrFolderBlocked.Error())

@@ -14,10 +14,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/sharetree"
 )
@@ -100,7 +100,7 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 		case err != nil:
 			return fmt.Errorf("inspect %s: %w", name, err)
 		case !o.Accept.Missing:
-			return errPartWithoutTask(control.CodePartMissing, name)
+			return errPartWithoutTask(problem.CodePartMissing, name)
 		}
 	}
 	if p.Kind.IsTakeover() {
@@ -157,7 +157,7 @@ func (p *Plan) CheckNoOtherReversion() error {
 		}
 		isSameScope := pending.Root() == p.Root().Live.UUID && pending.Folder == p.Folder
 		if !isSameScope || pending.Kind.IsTakeover() || p.Kind.IsTakeover() {
-			return control.Errorf(control.CodeOperationRunning, "the %s of %s has not finished.", describeKind(pending.Kind), step.Live.Name).
+			return problem.Errorf(problem.CodeOperationRunning, "the %s of %s has not finished.", describeKind(pending.Kind), step.Live.Name).
 				Hint(resumeHint(p.Pool, step.Live.Name))
 		}
 		p.replaces = &pending

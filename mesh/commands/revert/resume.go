@@ -9,8 +9,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/source"
 )
@@ -18,7 +18,7 @@ import (
 // unfinished returns the error for a reversion that has stopped half-way.
 func unfinished(pool *pools.Pool, r model.Reversion, share string, cause error) error {
 	share = path.Join(share, r.Folder)
-	e := control.Errorf(control.CodeRestoreIncomplete, "the %s of %s stopped half-way: %s.",
+	e := problem.Errorf(problem.CodeRestoreIncomplete, "the %s of %s stopped half-way: %s.",
 		describeKind(r.Kind), share, restore.Reason(cause))
 	return e.Fact("the previous state is pinned as snapshot %s, and the share is not replicated until this is finished", r.Saved).
 		Hint(resumeHint(pool, share))

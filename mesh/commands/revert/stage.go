@@ -13,9 +13,10 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/places"
 )
@@ -74,7 +75,7 @@ func (p *Plan) checkIdle(ctx context.Context) error {
 			continue
 		}
 		if step.Live.ReadOnly && !p.Kind.IsTakeover() {
-			return control.Errorf(control.CodeShareHandedOver, "%s is read-only, as after a handover.", step.Live.Name).Hint("btrmesh status")
+			return problem.Errorf(problem.CodeShareHandedOver, "%s is read-only, as after a handover.", step.Live.Name).Hint("btrmesh status")
 		}
 		if err := CheckIdle(ctx, p.Pool, step.Live.Share, p.folderOf(step)); err != nil {
 			return p.explain(step, err)
@@ -88,9 +89,9 @@ func (p *Plan) checkRemovals(step *Step) error {
 	if !step.Snapshot.Provenance.Edited || step.Files.Removed == 0 || p.isVacant {
 		return nil
 	}
-	return control.Errorf(control.CodeRestoreIncomplete, "restic has changed snapshot %s of %s, so it may lack files. Nothing was changed.",
+	return problem.Errorf(problem.CodeRestoreIncomplete, "restic has changed snapshot %s of %s, so it may lack files. Nothing was changed.",
 		step.Snapshot.Name, step.Live.Name).
-		Fact("returning to it would remove %s that may have existed at that time", control.Count(step.Files.Removed, "file")).
+		Fact("returning to it would remove %s that may have existed at that time", quantity.Count(step.Files.Removed, "file")).
 		Hint(p.restoreBesideHint())
 }
 
@@ -106,16 +107,16 @@ func (p *Plan) explain(step *Step, err error) error {
 		return ExplainInUse(path.Join(step.Live.Name, p.folderOf(step)), busy)
 	}
 	if errors.As(err, new(*btrfs.RootFileSystemError)) {
-		return control.Errorf(control.CodeShareInUse, "%s is the root file system of the running system.", step.Live.Name).
+		return problem.Errorf(problem.CodeShareInUse, "%s is the root file system of the running system.", step.Live.Name).
 			Fact("restore it beside the original, and boot from that").Hint(p.restoreBesideHint())
 	}
 	if conflict, ok := errors.AsType[*btrfs.NestedConflictError](err); ok {
-		return control.Errorf(control.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",
+		return problem.Errorf(problem.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",
 			step.Snapshot.Name, path.Join(step.Live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
 	}
 	if conflict, ok := errors.AsType[*btrfs.IgnoredConflictError](err); ok {
-		return control.Errorf(control.CodeShareExists, "snapshot %s has a file where the folder %s is now, and that has ignored files.",
-			step.Snapshot.Name, control.EscapePath(path.Join(step.Live.Name, conflict.Path))).
+		return problem.Errorf(problem.CodeShareExists, "snapshot %s has a file where the folder %s is now, and that has ignored files.",
+			step.Snapshot.Name, shell.EscapePath(path.Join(step.Live.Name, conflict.Path))).
 			Fact("move that folder out of the share, then repeat the command")
 	}
 	return p.explainFolder(err)
@@ -123,7 +124,7 @@ func (p *Plan) explain(step *Step, err error) error {
 
 // ExplainInUse returns the error for a share that programs have open for writing.
 func ExplainInUse(share string, busy *btrfs.InUseError) error {
-	e := control.Errorf(control.CodeShareInUse, "files of %s are open for writing by %s.", share, strings.Join(busy.By, ", "))
+	e := problem.Errorf(problem.CodeShareInUse, "files of %s are open for writing by %s.", share, strings.Join(busy.By, ", "))
 	return e.Fact("stop those programs, then repeat the command")
 }
 
@@ -133,8 +134,8 @@ func checkSpace(pool *pools.Pool, need int64) error {
 		return fmt.Errorf("read the free space of pool %s: %w", pool.Name, err)
 	}
 	if uint64(need) > space.Free {
-		return control.Errorf(control.CodeNoSpace, "pool %s has %s free, and the change needs about %s. Nothing was changed.",
-			pool.Name, control.Size(space.Free), control.Size(uint64(need))).Hint("btrmesh space")
+		return problem.Errorf(problem.CodeNoSpace, "pool %s has %s free, and the change needs about %s. Nothing was changed.",
+			pool.Name, quantity.Size(space.Free), quantity.Size(uint64(need))).Hint("btrmesh space")
 	}
 	return nil
 }

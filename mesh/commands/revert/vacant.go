@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/shares"
 )

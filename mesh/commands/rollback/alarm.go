@@ -5,20 +5,20 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
-func errNoAlarm(subject string) *control.Error {
-	return control.Errorf(control.CodeSnapshotNotFound, "%s has a mass-change alarm. Choose a time with --to instead.", subject).
+func errNoAlarm(subject string) *problem.Error {
+	return problem.Errorf(problem.CodeSnapshotNotFound, "%s has a mass-change alarm. Choose a time with --to instead.", subject).
 		Fact("an alarm that was acknowledged no longer counts")
 }
 
@@ -167,7 +167,7 @@ func (r *rollingBack) beforeAlarm(
 	}
 	// The alarm belongs to a nested subvolume with its own schedule.
 	if which.Before, err = time.Parse(restore.SnapshotLayout, first); err != nil {
-		return restore.Selector{}, false, control.Errorf(control.CodeSnapshotNotFound, "%s has no snapshot %.40q.", share, first)
+		return restore.Selector{}, false, problem.Errorf(problem.CodeSnapshotNotFound, "%s has no snapshot %.40q.", share, first)
 	}
 	which.PartsUntil = which.Before
 	return which, true, nil
@@ -189,7 +189,7 @@ func (r *rollingBack) checkOutOfReach(in rollbackPool, share string, open []rest
 		})
 		return nil
 	}
-	e := control.Errorf(control.CodePeerUnreachable,
+	e := problem.Errorf(problem.CodePeerUnreachable,
 		"%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.", place, newer.Snapshot, share)
 	return restore.WithGaps(e, in.finder.GapsAt(c.ID.Holder, c.PoolName)).
 		Fact("bring that place back and repeat the command; with --allow-missing, it uses an older snapshot")

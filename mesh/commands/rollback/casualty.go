@@ -6,10 +6,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/sharetree"
 )
 

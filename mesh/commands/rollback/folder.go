@@ -3,10 +3,10 @@ package rollback
 import (
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
 )
 
@@ -18,13 +18,13 @@ func (req Request) checkFolders(targets []revert.Target) error {
 	outline := sharetree.Arrange(targets, func(t revert.Target) (pool, name string) { return t.Pool.String(), t.Share })
 	for _, folder := range seq.Filter(targets, func(t revert.Target) bool { return t.Folder != "" }) {
 		if req.BeforeAlarm {
-			return control.Usage("--before-alarm returns whole shares. For the folder %s, choose a time with --to.", folder.Name()).
+			return problem.Usage("--before-alarm returns whole shares. For the folder %s, choose a time with --to.", folder.Name()).
 				Hint(shell.Command("btrmesh snapshot list %s", folder.Share))
 		}
 		share := outline.At(folder.Pool.String(), folder.Share)
 		for _, other := range slices.Concat(share.Around(), share.All()) {
 			if other != folder {
-				return control.Usage("%s and %s belong to the same share. Roll them back one after the other.", folder.Name(), other.Name())
+				return problem.Usage("%s and %s belong to the same share. Roll them back one after the other.", folder.Name(), other.Name())
 			}
 		}
 	}
@@ -33,6 +33,6 @@ func (req Request) checkFolders(targets []revert.Target) error {
 
 // errFolderWithoutShare refuses a folder whose share has been deleted, or replaced by an unrelated subvolume.
 func errFolderWithoutShare(t revert.Target) error {
-	return control.Errorf(control.CodeShareNotFound, "%s is no longer the subvolume that its snapshots were taken of.", t.Share).
+	return problem.Errorf(problem.CodeShareNotFound, "%s is no longer the subvolume that its snapshots were taken of.", t.Share).
 		Fact("roll back the whole share, or get the folder with btrmesh restore")
 }

@@ -9,10 +9,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 )
 
 // An attack can outlast a rollback. No guard sees the files that it destroys meanwhile, because the first snapshot
@@ -150,7 +150,7 @@ func (in rollbackPool) lossesSinceReversal(ctx context.Context, live btrfs.Share
 		losses = append(losses, localLoss{s, lost, files})
 	}
 	if len(losses) == 0 {
-		return nil, control.Errorf(control.CodeSnapshotNotFound,
+		return nil, problem.Errorf(problem.CodeSnapshotNotFound,
 			"%s has been restored, but has no later snapshot that could show whether it is still intact.", live.Name).Hint("sudo btrmesh sync")
 	}
 	return losses, nil

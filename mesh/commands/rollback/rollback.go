@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
@@ -218,13 +218,13 @@ func (r *rollingBack) taskOf(in rollbackPool, share string) (state.Task, error) 
 		}
 		for name, live := range in.shares {
 			if live.UUID == t.ShareUUID { // no run has noticed it yet
-				return state.Task{}, control.Errorf(control.CodeShareNotFound, "%s has been renamed to %s.", share, name).
+				return state.Task{}, problem.Errorf(problem.CodeShareNotFound, "%s has been renamed to %s.", share, name).
 					Hint(shell.Command("btrmesh snapshot list %s", t.Name))
 			}
 		}
 		return t, nil
 	}
-	return state.Task{}, control.Errorf(control.CodeSnapshotNotFound, "%s is not protected, so it has no snapshots to return to.", share).
+	return state.Task{}, problem.Errorf(problem.CodeSnapshotNotFound, "%s is not protected, so it has no snapshots to return to.", share).
 		Hint(shell.Command("sudo btrmesh protect %s", share))
 }
 

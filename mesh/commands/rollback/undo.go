@@ -7,12 +7,12 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 )
 
 // planUndo plans the return to the state that the last rollback of a share has pinned.
@@ -25,7 +25,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 	}
 	switch {
 	case !found:
-		return control.Errorf(control.CodeSnapshotNotFound, "%s has no rollback to undo.", subject).
+		return problem.Errorf(problem.CodeSnapshotNotFound, "%s has no rollback to undo.", subject).
 			Hint(shell.Command("btrmesh snapshot list %s", live.Name))
 	case last.Kind.IsTakeover():
 		return in.refuseUndoOfTakeover(live, last)
@@ -47,7 +47,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 		case previous.IsZero():
 			p.Notices = append(p.Notices, restore.Notice{Kind: restore.PartIsNewer, Part: part.Path})
 		case !exists:
-			return control.Errorf(control.CodeSnapshotNotFound, "the state of %s before the rollback, snapshot %s, has been deleted.",
+			return problem.Errorf(problem.CodeSnapshotNotFound, "the state of %s before the rollback, snapshot %s, has been deleted.",
 				name, last.Saved).
 				Hint(shell.Command("btrmesh snapshot list %s", live.Name))
 		default:
@@ -73,7 +73,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 
 // refuseUndoOfTakeover returns the error for a share whose last reversion was a failover or failback.
 func (in rollbackPool) refuseUndoOfTakeover(live revert.BoundShare, last model.Reversion) error {
-	e := control.Errorf(control.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind)
+	e := problem.Errorf(problem.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind)
 	if !in.finder.HasOwn(live.UUID, last.Saved) {
 		return e.Fact("the state before it, snapshot %s, is no longer in this pool", last.Saved).
 			Hint(shell.Command("btrmesh snapshot list %s", live.Name))

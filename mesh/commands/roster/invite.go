@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/state"
 )
 

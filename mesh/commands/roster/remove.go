@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -30,7 +30,7 @@ type Removal struct {
 func (svc *Service) Remove(p state.Peer, also []string, lost, dry bool) (Removal, error) {
 	now := svc.Members.Snapshot()
 	if !now.Has(p.ID) {
-		return Removal{}, control.Errorf(control.CodePeerRemoved, "%s is not a member of a mesh.", p.Name)
+		return Removal{}, problem.Errorf(problem.CodePeerRemoved, "%s is not a member of a mesh.", p.Name)
 	}
 	gone := []certs.ID{p.ID}
 	removal := Removal{Stay: now.AdmittedBy(p.ID)}
@@ -40,7 +40,7 @@ func (svc *Service) Remove(p state.Peer, also []string, lost, dry bool) (Removal
 			return Removal{}, fail.NotAdmitted(name, p.Name, NamesOf(now.AdmittedBy(p.ID)))
 		}
 		if removal.Stay[i].ID == svc.Me {
-			return Removal{}, control.Usage("%s cannot remove itself together with another appliance.", svc.Name())
+			return Removal{}, problem.Usage("%s cannot remove itself together with another appliance.", svc.Name())
 		}
 		gone = append(gone, removal.Stay[i].ID)
 		removal.Also = append(removal.Also, removal.Stay[i])

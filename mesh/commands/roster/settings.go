@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state"
@@ -37,7 +37,7 @@ func (svc *Service) Rename(name string, dry bool) error {
 // SetSite names the location of this appliance.
 func (svc *Service) SetSite(site string) error {
 	if len(site) > maxSiteBytes {
-		return control.Usage("the name of a site has at most %d bytes.", maxSiteBytes)
+		return problem.Usage("the name of a site has at most %d bytes.", maxSiteBytes)
 	}
 	return svc.Store.Update(func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) { me.Site = site })
@@ -57,7 +57,7 @@ func (svc *Service) ChangeAddress(peer state.Peer, address string, remove, dry b
 		case remove:
 			p.SetByHand = slices.Delete(slices.Clone(p.SetByHand), at, at+1)
 		case at < 0 && len(p.SetByHand) >= peers.MostAddresses:
-			return control.Usage("%s has %d addresses already; remove one first.", p.Name, len(p.SetByHand))
+			return problem.Usage("%s has %d addresses already; remove one first.", p.Name, len(p.SetByHand))
 		case at < 0:
 			p.SetByHand = append(p.SetByHand, address)
 		}

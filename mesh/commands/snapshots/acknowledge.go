@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 )
@@ -25,7 +25,7 @@ func (svc *Service) Acknowledge(ctx context.Context, s Subject, snapshot string,
 		}
 		alarmed := seq.Filter(list, func(item catalog.Item) bool { return len(alarmsOf(item)) > 0 })
 		if len(alarmed) > 1 {
-			several := control.Usage("%s has %d alarms. Acknowledge each of them by its snapshot.", s.Name, len(alarmed))
+			several := problem.Usage("%s has %d alarms. Acknowledge each of them by its snapshot.", s.Name, len(alarmed))
 			for _, item := range alarmed {
 				several = several.Hint(shell.Command("sudo btrmesh snapshot acknowledge %s %s", s.Name, item.Name))
 			}

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
@@ -76,7 +76,7 @@ func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, gi
 	}
 	held := chosen.Copies[0]
 	holder := svc.Peers.NameOf(held.Holder)
-	return catalog.Item{}, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
+	return catalog.Item{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
 		chosen.Name, s.Name, holder, held.Pool).
 		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder, verb, held.Replica, chosen.Name))
 }
@@ -85,9 +85,9 @@ func (svc *Service) newPin(kind model.PinKind, terms PinTerms) (model.Pin, error
 	pin := model.Pin{Kind: kind, Note: terms.Note, CreatedAt: svc.Now()}
 	switch {
 	case len(terms.Note) > maxNoteBytes:
-		return model.Pin{}, control.Usage("the note is longer than %d bytes.", maxNoteBytes)
+		return model.Pin{}, problem.Usage("the note is longer than %d bytes.", maxNoteBytes)
 	case terms.ForSeconds < 0 || terms.ForSeconds > maxPinSeconds:
-		return model.Pin{}, control.Usage("a pin can expire after at most 100 years.")
+		return model.Pin{}, problem.Usage("a pin can expire after at most 100 years.")
 	case terms.ForSeconds > 0:
 		pin.Until = pin.CreatedAt.Add(time.Duration(terms.ForSeconds) * time.Second)
 	}
@@ -106,7 +106,7 @@ func (svc *Service) Create(ctx context.Context, s Subject, terms *PinTerms) (Cha
 		pin = &wanted
 	}
 	if s.Replica != nil || !lifecycle.KindOf(s.Tasks[0]).OfShare() {
-		return Change{}, control.Usage("%s is a replica. Create snapshots on its source.", s.Name)
+		return Change{}, problem.Usage("%s is a replica. Create snapshots on its source.", s.Name)
 	}
 	enabled := seq.Filter(s.Tasks, func(t state.Task) bool { return t.Enabled })
 	if len(enabled) == 0 {

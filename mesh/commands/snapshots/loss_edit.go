@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/loss"

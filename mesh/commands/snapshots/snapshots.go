@@ -10,12 +10,12 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
@@ -86,9 +86,9 @@ func Choose[T any](given string, all []T, describe func(T) (name string, taken t
 	}
 	at, notATime := parse.Moment(given, now)
 	if notATime != nil || IsName(given) {
-		chosen, err = control.Find("snapshot", given, all, nameOf)
+		chosen, err = problem.Find("snapshot", given, all, nameOf)
 		if err != nil && !IsName(given) {
-			err = control.AsError(err).Fact("%v", notATime)
+			err = problem.AsError(err).Fact("%v", notATime)
 		}
 		return chosen, err
 	}

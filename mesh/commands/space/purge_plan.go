@@ -9,10 +9,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
@@ -84,7 +84,7 @@ func (svc *Service) planPurge(ctx context.Context) (Purge, error) {
 		plan.Tasks = append(plan.Tasks, t.Name)
 	}
 	if len(svc.Operations.Running()) > 0 {
-		plan.Obstacle = control.Errorf(control.CodePoolInUse, "a restore or verification is running. Nothing was changed.").
+		plan.Obstacle = problem.Errorf(problem.CodePoolInUse, "a restore or verification is running. Nothing was changed.").
 			Hint("btrmesh status")
 	}
 	svc.Pools.Decide()
@@ -240,7 +240,7 @@ func lossesOf(subjects []subject, subvolumes []btrfs.PrivateSubvolume, elsewhere
 // obstacleIn returns the reason why a pool cannot be purged now, or nil.
 func obstacleIn(data btrfs.PrivateData, subjects []subject, reversions catalog.Reversions) error {
 	if len(data.Mounts) > 0 {
-		refusal := control.Errorf(control.CodeSnapshotProtected, "a snapshot is mounted at %s. Nothing was changed.", data.Mounts[0])
+		refusal := problem.Errorf(problem.CodeSnapshotProtected, "a snapshot is mounted at %s. Nothing was changed.", data.Mounts[0])
 		for _, at := range data.Mounts {
 			refusal = refusal.Hint(shell.Command("sudo umount %s", at))
 		}
@@ -248,7 +248,7 @@ func obstacleIn(data btrfs.PrivateData, subjects []subject, reversions catalog.R
 	}
 	for _, s := range subjects {
 		if _, isPending := reversions.Pending(s.live.UUID); isPending && s.live.ID != 0 {
-			return control.Errorf(control.CodePoolInUse, "%s is half restored and needs its snapshots. Nothing was changed.", s.Name).
+			return problem.Errorf(problem.CodePoolInUse, "%s is half restored and needs its snapshots. Nothing was changed.", s.Name).
 				Hint("btrmesh status")
 		}
 	}

@@ -14,12 +14,12 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/contact"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/core/setting"
@@ -351,10 +351,10 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req Request, o
 		return nil
 	}
 	if vault, isVault := model.VaultOf(req.Pool); isVault && (!of.From.IsZero() || nt.target.ID != svc.Me) {
-		return control.Usage("vault %s stores only the shares of the appliance that has added it.", vault)
+		return problem.Usage("vault %s stores only the shares of the appliance that has added it.", vault)
 	}
 	if of.Offline && req.Pool == "" {
-		return control.Usage("%s is offline, so its pool must be given.", nt.target.Name)
+		return problem.Usage("%s is offline, so its pool must be given.", nt.target.Name)
 	}
 	if of.Offline {
 		nt.Task.Target = nt.target.ID
@@ -412,8 +412,8 @@ func (svc *Service) choosePool(nt *newTask, all []wire.PoolInfo, given string) (
 	case given != "":
 		return given, nil
 	case len(candidates) == 0:
-		return "", control.Errorf(control.CodeNotGranted, "%s has no pool that %s may write into.", nt.target.Name, svc.Name()).
+		return "", problem.Errorf(problem.CodeNotGranted, "%s has no pool that %s may write into.", nt.target.Name, svc.Name()).
 			Hint(shell.Command("on %s: sudo btrmesh pool allow POOL %s", nt.target.Name, svc.Name()))
 	}
-	return "", control.Usage("%s grants several pools: %s. Choose one with --pool.", nt.target.Name, strings.Join(candidates, ", "))
+	return "", problem.Usage("%s grants several pools: %s. Choose one with --pool.", nt.target.Name, strings.Join(candidates, ", "))
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 	"btrmesh/state"
 )
 

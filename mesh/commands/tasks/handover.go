@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/lifecycle"
@@ -215,7 +215,7 @@ func (svc *Service) checkMayStillRun(ctx context.Context, name string, isPlanCur
 	if !isPlanCurrent || !step.Blocked || isReturning {
 		return nil
 	}
-	return control.Errorf(control.CodeSyncIncomplete, "%s cannot run: %s.", name, strings.TrimSuffix(step.Reason, ".")).Hint("btrmesh status")
+	return problem.Errorf(problem.CodeSyncIncomplete, "%s cannot run: %s.", name, strings.TrimSuffix(step.Reason, ".")).Hint("btrmesh status")
 }
 
 // AwaitHandover waits until the target has the final state of every share in h, and returns h as it is

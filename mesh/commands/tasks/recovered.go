@@ -7,8 +7,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -104,7 +104,7 @@ func (nt *newTask) checkNoRecoveryPending(all []state.Task) error {
 			return t.Target == c.ID.Holder && t.TargetPool == c.PoolName && t.Replica() == string(c.ID.Key)
 		}
 		if nt.inherits(c) && !slices.ContainsFunc(all, writesIt) {
-			return control.Errorf(control.CodeTaskExists, "%s:%s has its copy from before the recovery, which no task continues yet.",
+			return problem.Errorf(problem.CodeTaskExists, "%s:%s has its copy from before the recovery, which no task continues yet.",
 				nt.target.Name, c.PoolName).
 				Hint(step.Recover().String())
 		}

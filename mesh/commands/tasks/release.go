@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
@@ -71,7 +71,7 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 		return catalog.Plan{}, err
 	}
 	if _, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); running {
-		return catalog.Plan{}, control.Usage("%s is running and needs its snapshots.", t.Name).
+		return catalog.Plan{}, problem.Usage("%s is running and needs its snapshots.", t.Name).
 			Hint(shell.Command("sudo btrmesh task cancel %s", t.Name))
 	}
 	replica, _ := inv.Copy(svc.Inventory.Task(t).Route())
@@ -106,7 +106,7 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 	if _, err := pool.Share(ctx, as); err == nil {
 		as += "-restored"
 	}
-	return catalog.Plan{}, control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
+	return catalog.Plan{}, problem.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
 		Fact("no appliance confirmed an intact copy of its newest state just now").
 		Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, refusal.Snapshot, as))
 }

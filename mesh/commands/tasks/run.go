@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/lifecycle"

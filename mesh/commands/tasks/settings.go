@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -63,7 +63,7 @@ func ParsePatch(text []byte) (task.Patch, error) {
 	d.DisallowUnknownFields()
 	var patch task.Patch
 	if err := d.Decode(&patch); err != nil {
-		return task.Patch{}, control.Usage("cannot parse the settings: %v.", err)
+		return task.Patch{}, problem.Usage("cannot parse the settings: %v.", err)
 	}
 	return patch, nil
 }

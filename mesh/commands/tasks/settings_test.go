@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -29,17 +30,17 @@ func TestMerge_ChangesOnlyNamedSettings(t *testing.T) {
 
 func TestMerge_RejectsInvalidSettings(t *testing.T) {
 	for patch, code := range map[string]string{
-		`{"every_seconds":59}`:              control.CodeFrequencyTooSmall,
-		`{"keep_source":1001}`:              control.CodeUsage,
-		`{"keep_target":"often"}`:           control.CodeUsage,
-		`{"verify_every_seconds":60}`:       control.CodeUsage,
-		`{"unknown":1}`:                     control.CodeUsage,
-		`{"window":"night"}`:                control.CodeBadWindow,
-		`{"outside_bytes_per_second":2048}`: control.CodeBadWindow,
-		`{"limit_bytes_per_second":1}`:      control.CodeBadRate,
+		`{"every_seconds":59}`:              problem.CodeFrequencyTooSmall,
+		`{"keep_source":1001}`:              problem.CodeUsage,
+		`{"keep_target":"often"}`:           problem.CodeUsage,
+		`{"verify_every_seconds":60}`:       problem.CodeUsage,
+		`{"unknown":1}`:                     problem.CodeUsage,
+		`{"window":"night"}`:                problem.CodeBadWindow,
+		`{"outside_bytes_per_second":2048}`: problem.CodeBadWindow,
+		`{"limit_bytes_per_second":1}`:      problem.CodeBadRate,
 	} {
 		settings := withDefaults(Request{Settings: control.TaskSettings{EverySeconds: 60}}, control.TaskSettings{})
-		if err := merge(&settings, []byte(patch)); err == nil || control.AsError(err).Code != code {
+		if err := merge(&settings, []byte(patch)); err == nil || problem.AsError(err).Code != code {
 			t.Errorf("%s: got %v, want code %s", patch, err, code)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -168,7 +168,7 @@ func (svc *Service) PlanSync(tasks []state.Task) ([]Syncing, error) {
 				continue
 			}
 			err := svc.checkRunnable(tx, t)
-			if _, isRefusal := errors.AsType[*control.Error](err); isRefusal {
+			if _, isRefusal := errors.AsType[*problem.Error](err); isRefusal {
 				all[i] = Syncing{Task: t, State: SyncRefused, Err: err}
 			} else if err != nil {
 				return fmt.Errorf("check task %s: %w", t.Name, err)
@@ -281,7 +281,7 @@ func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 	}
 	one.Run = run
 	one.Reason = step.Reason
-	lackedRoom := run.State == state.Failed && (run.Code == control.CodeNoSpace || run.Code == control.CodeQuotaExceeded)
+	lackedRoom := run.State == state.Failed && (run.Code == problem.CodeNoSpace || run.Code == problem.CodeQuotaExceeded)
 	switch {
 	case run.State == state.Done && run.AsOf.Before(one.request.AskedAt), run.State == state.Failed && run.Skipped:
 		one.EarlierBytes += run.AppliedBytes
@@ -351,7 +351,7 @@ func (svc *Service) runOrLaterFailure(task string, number uint64) (state.Run, er
 func (svc *Service) giveUpOnUnreachable(all []Syncing) {
 	attempts := map[certs.ID]state.Run{}
 	for _, one := range all {
-		if one.State == SyncFailed && one.Run.Code == control.CodePeerUnreachable {
+		if one.State == SyncFailed && one.Run.Code == problem.CodePeerUnreachable {
 			attempts[one.Task.Target] = one.Run
 		}
 	}
@@ -397,5 +397,5 @@ func (svc *Service) outageOf(t state.Task) error {
 
 func (svc *Service) doesNotAnswer(target certs.ID) error {
 	name := svc.Peers.NameOf(target)
-	return control.Errorf(control.CodePeerUnreachable, "%s does not answer.", name).Hint(shell.Command("btrmesh status %s", name))
+	return problem.Errorf(problem.CodePeerUnreachable, "%s does not answer.", name).Hint(shell.Command("btrmesh status %s", name))
 }

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
@@ -93,7 +93,7 @@ func (svc *Service) checkTakeBack(ctx context.Context, members []state.Task) err
 			continue
 		}
 		err := svc.MayTakeBack(ctx, t)
-		if err != nil && control.AsError(err).Code == control.CodeNotGranted {
+		if err != nil && problem.AsError(err).Code == problem.CodeNotGranted {
 			err = svc.checkUngranted(ctx, t, err)
 		}
 		if err != nil {

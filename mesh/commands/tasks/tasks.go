@@ -13,14 +13,14 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/snapshots"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -135,9 +135,9 @@ func (svc *Service) command(tx *state.Tx, t *state.Task, event lifecycle.Event) 
 	case errors.Is(err, lifecycle.ErrNotHandedOver):
 		return false, fail.NotHandedOver(t.Name)
 	case errors.Is(err, lifecycle.ErrNotAShare) && t.LocalOnly:
-		return false, control.Usage("%s has no target.", t.Name)
+		return false, problem.Usage("%s has no target.", t.Name)
 	case errors.Is(err, lifecycle.ErrNotAShare):
-		return false, control.Usage("%s is a replica; only a share can be handed over.", t.Share)
+		return false, problem.Usage("%s is a replica; only a share can be handed over.", t.Share)
 	case changed:
 		t.Failures = 0
 		t.FailedRun = 0
@@ -161,7 +161,7 @@ func (svc *Service) notRunnable(tx *state.Tx, t state.Task) error {
 	}
 	target := svc.Peers.NameOf(t.Target)
 	if _, pending := table.PendingHandover(t); pending {
-		return control.Errorf(control.CodeShareHandedOver, "%s is being handed over to %s.", t.Share, target).
+		return problem.Errorf(problem.CodeShareHandedOver, "%s is being handed over to %s.", t.Share, target).
 			Hint(shell.Command("to wait for it: sudo btrmesh task handover %s", t.Name)).
 			Hint(shell.Command("to undo it: sudo btrmesh task takeback %s", t.Name))
 	}

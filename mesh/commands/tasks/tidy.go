@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
@@ -55,7 +55,7 @@ func (svc *Service) checkNotReplaced(tx *state.Tx, t state.Task) error {
 func (svc *Service) exists(t state.Task) error {
 	switch {
 	case t.LocalOnly:
-		return control.Errorf(control.CodeTaskExists, "task %s already takes local snapshots of %s.", t.Name, t.Share)
+		return problem.Errorf(problem.CodeTaskExists, "task %s already takes local snapshots of %s.", t.Name, t.Share)
 	case t.Enabled:
 		t.Changed = time.Time{}
 	}
@@ -68,7 +68,7 @@ func (svc *Service) Rename(ctx context.Context, t state.Task, name string, dry b
 		return Change{}, err
 	}
 	if lifecycle.KindOf(t) == lifecycle.Restore {
-		return Change{}, control.Usage("%s belongs to a running restore.", t.Name)
+		return Change{}, problem.Usage("%s belongs to a running restore.", t.Name)
 	}
 	if name == t.Name {
 		return Change{Task: t, Unchanged: true}, nil
@@ -104,7 +104,7 @@ func (svc *Service) freeName(ctx context.Context, name string, dry bool) error {
 	case i < 0:
 		return nil
 	case all[i].Phase != task.Archived:
-		return control.Errorf(control.CodeTaskExists, "a task called %s already exists.", name).Hint("btrmesh task list")
+		return problem.Errorf(problem.CodeTaskExists, "a task called %s already exists.", name).Hint("btrmesh task list")
 	case dry:
 		return nil
 	default:
@@ -120,7 +120,7 @@ func (svc *Service) rename(ctx context.Context, t state.Task, name string) error
 	placeholder := runs.New(svc.Store, svc.Log, record, func(error) {})
 	placeholder.Quiet.Store(true)
 	if !svc.Runs.Add(placeholder) { // keeps the scheduler from starting a run
-		return control.Errorf(control.CodeTaskExists, "%s cannot be renamed while it runs.", t.Name).
+		return problem.Errorf(problem.CodeTaskExists, "%s cannot be renamed while it runs.", t.Name).
 			Hint(shell.Command("sudo btrmesh task run %s --wait", t.Name))
 	}
 	defer svc.WakeUp()

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/loss"
@@ -66,7 +66,7 @@ func (svc *Service) failovers(ctx context.Context, names []string, dry bool) (Re
 func (svc *Service) checkNames(tree *sharetree.Tree, names []string) error {
 	for _, name := range names {
 		if len(sharetree.Select(tree.On(svc.Me), name)) == 0 {
-			return control.Errorf(control.CodeShareNotFound, "no share called %.80q has been copied from this appliance.", name).
+			return problem.Errorf(problem.CodeShareNotFound, "no share called %.80q has been copied from this appliance.", name).
 				Hint("sudo btrmesh tidy --dry-run")
 		}
 	}
@@ -176,10 +176,10 @@ func (j failoverJob) objection(
 	twin := whole.LiveTwin()
 	home := j.Peers.NameOf(twin.Appliance)
 	if report, _ := j.tree.Member(twin.Appliance); report.At.Before(j.asked) {
-		return control.Errorf(control.CodePeerUnreachable, "%s, where it is live, does not answer.", home), nil
+		return problem.Errorf(problem.CodePeerUnreachable, "%s, where it is live, does not answer.", home), nil
 	}
 	if isLastCopy && len(j.names) == 0 {
-		return control.Errorf(control.CodeSnapshotProtected, "it may have files that exist nowhere else.").
+		return problem.Errorf(problem.CodeSnapshotProtected, "it may have files that exist nowhere else.").
 			Hint(shell.Command("if you have just failed back, on %s: sudo btrmesh sync", home)).
 			Hint(shell.Command("to delete it anyway: sudo btrmesh tidy %s", whole.Operand())), nil
 	}
@@ -192,7 +192,7 @@ func (j failoverJob) objection(
 	for _, subvolume := range subvolumes {
 		part := j.tree.Find(inventory.ShareID{Appliance: j.Me, Subvolume: subvolume.UUID})
 		if part != nil && slices.ContainsFunc(part.Tasks, func(t inventory.Task) bool { return t.Phase.Runs() }) {
-			return control.Errorf(control.CodeShareInUse, "%s inside it is still copied from here.", part.Name), nil
+			return problem.Errorf(problem.CodeShareInUse, "%s inside it is still copied from here.", part.Name), nil
 		}
 		if subvolume.ReadOnly {
 			continue
@@ -221,7 +221,7 @@ func checkUnmounted(pool *pools.Pool, subvolumes []btrfs.Share) (reason, err err
 	if err != nil {
 		return nil, err
 	}
-	e := control.Errorf(control.CodeShareInUse, "it is mounted.")
+	e := problem.Errorf(problem.CodeShareInUse, "it is mounted.")
 	if len(points) > 0 {
 		e = e.Hint("sudo umount " + shell.Words(points))
 	}
@@ -250,7 +250,7 @@ func (j failoverJob) deleteCarriers(ctx context.Context, result *Result) error {
 		switch {
 		case item.Kept != nil:
 		case item.LastCopy && len(j.names) == 0:
-			item.Kept = control.Errorf(control.CodeSnapshotProtected, "it may have files that no other copy has.").
+			item.Kept = problem.Errorf(problem.CodeSnapshotProtected, "it may have files that no other copy has.").
 				Hint("if you have just failed back: sudo btrmesh sync").
 				Hint(shell.Command("to delete it anyway: sudo btrmesh tidy %s", heir.Operand()))
 		case !j.dry:

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/loss"
@@ -69,7 +69,7 @@ func (svc *Service) forgetCopies(
 		return slices.Contains([]string{root.ShareName(), root.ShareName() + "@" + root.From, root.Name, root.Address}, name)
 	})
 	if len(sets) == 0 {
-		return Result{}, control.Errorf(control.CodeShareNotFound, "no share called %.80q has been copied from or to this appliance.", name).
+		return Result{}, problem.Errorf(problem.CodeShareNotFound, "no share called %.80q has been copied from or to this appliance.", name).
 			Hint("btrmesh share list").Hint("btrmesh replica list")
 	}
 	if slices.ContainsFunc(sets, func(set copySet) bool { return set[0].Name != sets[0][0].Name }) {
@@ -117,10 +117,10 @@ func checkUnused(tree *sharetree.Tree, r inventory.Replica) error {
 	link, isOfShare := tree.LinkOf(writer)
 	switch {
 	case isOfShare && link.IsInHandover() && tree.HeirOfCarrier(c) == nil:
-		return control.Errorf(control.CodeReplicaNeeded, "%s has handed %s over, and this copy has its last state.", r.From, r.ShareName()).
+		return problem.Errorf(problem.CodeReplicaNeeded, "%s has handed %s over, and this copy has its last state.", r.From, r.ShareName()).
 			Hint("btrmesh status")
 	case writer.Phase.Runs() && writer.Kind.OfShare():
-		return control.Errorf(control.CodeReplicaNeeded, "%s still copies %s here.", r.From, r.ShareName()).
+		return problem.Errorf(problem.CodeReplicaNeeded, "%s still copies %s here.", r.From, r.ShareName()).
 			Hint(shell.Command("to stop only this copy, on %s: sudo btrmesh task archive %s", r.From, writer.Name)).
 			Hint(shell.Command("to stop all its copies, on %s: sudo btrmesh share forget %s", r.From, writer.ShareName))
 	}
@@ -167,7 +167,7 @@ func (svc *Service) forgetOwn(
 		case c.ID.Holder != svc.Me:
 			result.noteElsewhere(c.ID.Holder)
 		case c.Offline && c.Share == whole.Subvolume:
-			away := control.Errorf(control.CodePoolAbsent, "it cannot be reached; forget the share again when it is back.")
+			away := problem.Errorf(problem.CodePoolAbsent, "it cannot be reached; forget the share again when it is back.")
 			result.Items = append(result.Items, Item{Kind: Copy, Name: whole.Name, Pool: c.PoolName, Kept: away})
 		}
 	}
@@ -181,7 +181,7 @@ func (svc *Service) forgetOwn(
 // checkForgettable fails for a part, and for a share whose failover is open.
 func checkForgettable(s *sharetree.Share) error {
 	if s.Parent != nil && len(s.Root().Tasks) > 0 {
-		refusal := control.Usage("%s is a part of %s, whose snapshots need it.", s.Name, s.Root().Name)
+		refusal := problem.Usage("%s is a part of %s, whose snapshots need it.", s.Name, s.Root().Name)
 		if !slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Phase.Runs() }) {
 			return refusal.Fact("no task copies it, so it has only the snapshots that were taken before")
 		}
@@ -191,7 +191,7 @@ func checkForgettable(s *sharetree.Share) error {
 		return shares.MayBeFrozen(part.Role) || part.Role == shares.Superseded
 	}
 	if slices.ContainsFunc(s.WithParts(), isMoving) && !s.IsArchived() {
-		return control.Errorf(control.CodeShareInUse, "%s takes part in a failover.", s.Name).
+		return problem.Errorf(problem.CodeShareInUse, "%s takes part in a failover.", s.Name).
 			Hint("btrmesh status").Hint("once it has ended: sudo btrmesh tidy")
 	}
 	return nil

@@ -14,13 +14,13 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/recovery"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
@@ -206,6 +206,6 @@ func itemOf(set copySet) Item {
 
 // isRefusal reports whether err says that something must stay.
 func isRefusal(err error) bool {
-	code := control.AsError(err).Code
-	return code == control.CodeSnapshotProtected || code == control.CodeReplicaNeeded
+	code := problem.AsError(err).Code
+	return code == problem.CodeSnapshotProtected || code == problem.CodeReplicaNeeded
 }

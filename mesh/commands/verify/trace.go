@@ -10,7 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/pools"
 )
 
@@ -89,7 +89,7 @@ func countUnrelated(snapshots []receive.Received, verified receive.Received) int
 
 // withFile adds a path to the files of a mark, unless they have it.
 func withFile(files []string, path string) []string {
-	name := control.EscapePath(path)
+	name := shell.EscapePath(path)
 	if slices.Contains(files, name) {
 		return files
 	}

@@ -10,10 +10,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -125,9 +125,9 @@ func (svc *Service) eachReplica(
 		return outer, err
 	}
 	var total Result
-	var failures []*control.Error
+	var failures []*problem.Error
 	if err != nil {
-		failures = append(failures, control.AsError(err))
+		failures = append(failures, problem.AsError(err))
 	} else {
 		total = *outer
 	}
@@ -186,13 +186,13 @@ func (svc *Service) reread(ctx context.Context, p part) (r inventory.Replica, fo
 
 // endsTree reports whether err makes it pointless to examine further replicas.
 func endsTree(err error) bool {
-	e, isExplained := errors.AsType[*control.Error](err)
-	return isExplained && (e.Code == control.CodeRunCancelled || e.Code == control.CodePeerUnreachable)
+	e, isExplained := errors.AsType[*problem.Error](err)
+	return isExplained && (e.Code == problem.CodeRunCancelled || e.Code == problem.CodePeerUnreachable)
 }
 
 // naming returns a copy of err whose message names a replica.
-func naming(err error, address string) *control.Error {
-	e := *control.AsError(err)
+func naming(err error, address string) *problem.Error {
+	e := *problem.AsError(err)
 	if !strings.Contains(e.Msg, address) {
 		e.Msg = address + ": " + e.Msg
 	}
@@ -201,8 +201,8 @@ func naming(err error, address string) *control.Error {
 
 // combine returns the first failure that is damage, or else the first, with the messages of the others.
 // Their facts are left out, because they name files that not every client may see.
-func combine(failures []*control.Error) *control.Error {
-	first := max(0, slices.IndexFunc(failures, func(e *control.Error) bool { return e.Code == control.CodeReplicaDamaged }))
+func combine(failures []*problem.Error) *problem.Error {
+	first := max(0, slices.IndexFunc(failures, func(e *problem.Error) bool { return e.Code == problem.CodeReplicaDamaged }))
 	combined := *failures[first]
 	combined.Facts = slices.Clone(combined.Facts)
 	for i, other := range failures {

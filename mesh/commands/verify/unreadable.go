@@ -9,7 +9,7 @@ import (
 
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
@@ -28,7 +28,7 @@ func (svc *Service) MarkUnreadable(ctx context.Context, run state.Run) error {
 	if err != nil {
 		return fmt.Errorf("read task %s: %w", run.Task, err)
 	}
-	file, isInside := strings.CutPrefix(control.UnescapePath(run.Args["path"]), t.Share+"/")
+	file, isInside := strings.CutPrefix(shell.UnescapePath(run.Args["path"]), t.Share+"/")
 	sendsReplica := lifecycle.KindOf(t) == lifecycle.Restore || lifecycle.KindOf(t) == lifecycle.Relay
 	if !sendsReplica || !isInside {
 		return nil
@@ -63,7 +63,7 @@ func (svc *Service) traceUnreadable(ctx context.Context, found catalog.Unreadabl
 			continue
 		}
 		mark := snapshots.OwnMark(replica, read)
-		isKnown := mark.More || slices.Contains(mark.Files, control.EscapePath(found.Path))
+		isKnown := mark.More || slices.Contains(mark.Files, shell.EscapePath(found.Path))
 		if mark.Confirmed && isKnown {
 			return nil
 		}

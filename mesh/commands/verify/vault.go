@@ -11,8 +11,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -48,7 +48,7 @@ func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *o
 		err = v.WriteStream(ctx, io.Discard, vaultpool.Download{Snapshot: newest.Local})
 	}
 	if vaultpool.IsDamage(err) { // the check that this has started marks the snapshots
-		return result, control.Errorf(control.CodeReplicaDamaged, "%s is damaged: vault %s has lost some of its data.", r.Address, v.Name()).
+		return result, problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: vault %s has lost some of its data.", r.Address, v.Name()).
 			Fact("%s", err).Hint(shell.Command("sudo btrmesh vault check %s", v.Name()))
 	}
 	if err != nil {
@@ -92,7 +92,7 @@ func (svc *Service) withOriginal(ctx context.Context, r inventory.Replica, use f
 			return use(pool, held[i])
 		}
 	}
-	return control.Errorf(control.CodeNoCommonSnapshot, "this appliance no longer has the snapshot of %s to compare.", r.Address)
+	return problem.Errorf(problem.CodeNoCommonSnapshot, "this appliance no longer has the snapshot of %s to compare.", r.Address)
 }
 
 func differencesOf(found backup.Differences) []digest.Difference {
@@ -113,7 +113,7 @@ func (svc *Service) markInVault(v *vaultpool.Vault, r inventory.Replica, found b
 		return nil
 	}
 	for _, path := range found.Paths {
-		mark.Files = append(mark.Files, control.EscapePath(path))
+		mark.Files = append(mark.Files, shell.EscapePath(path))
 	}
 	return svc.Catalog.In(v.Pool()).Mark(r.Replica, newest.Received, mark)
 }

@@ -15,13 +15,14 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/restore"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -115,8 +116,8 @@ func jobFor(r inventory.Replica, m mode) operation.Job {
 func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*operation.Handle[*Result], error) {
 	return operation.Start(ctx, svc.Operations, jobFor(r, m), func(ctx context.Context, o *operation.Operation) (*Result, error) {
 		result, err := svc.verifyAndRepair(ctx, r, o, m)
-		damaged, found := errors.AsType[*control.Error](err)
-		found = found && damaged.Code == control.CodeReplicaDamaged
+		damaged, found := errors.AsType[*problem.Error](err)
+		found = found && damaged.Code == problem.CodeReplicaDamaged
 		switch {
 		case found:
 			event.ReplicaDamaged(r.Address, r.Pool.Name, damaged.Msg).Publish(svc.Log)
@@ -146,7 +147,7 @@ func Quick(r inventory.Replica) (*Result, error) {
 
 // knownDamage returns the error for a snapshot that an earlier verification has marked.
 func knownDamage(r inventory.Replica, s model.Snapshot) error {
-	e := control.Errorf(control.CodeReplicaDamaged, "%s is damaged: an earlier verification found differences that affect snapshot %s.",
+	e := problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: an earlier verification found differences that affect snapshot %s.",
 		r.Address, s.Name)
 	if s.Problem != "" {
 		e = e.Fact("%s", s.Problem)
@@ -342,7 +343,7 @@ const maxFileHints = 3
 
 // differences returns an error that lists the differences and the side whose disks are at fault.
 // repairErr is the reason why a repair failed, if one was tried.
-func (svc *Service) differences(r inventory.Replica, all []digest.Difference, suggestRepair bool, repairErr error) *control.Error {
+func (svc *Service) differences(r inventory.Replica, all []digest.Difference, suggestRepair bool, repairErr error) *problem.Error {
 	newest := r.Newest()
 	writer, _ := svc.Inventory.Current().Writer(r.Route())
 	isRelayed := writer.Kind == lifecycle.Relay
@@ -354,7 +355,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 			found = append(found, d.String())
 		}
 		if d.What == digest.DamagedThere && !isRelayed && len(fileHints) < maxFileHints {
-			file := control.EscapePath(r.ShareName() + "/" + d.Path)
+			file := shell.EscapePath(r.ShareName() + "/" + d.Path)
 			fileHints = append(fileHints, shell.Command("on %s: sudo btrmesh file restore %s --overwrite", r.From, file))
 		}
 	}
@@ -378,7 +379,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 	default: // a full run cannot read a damaged source
 		hints = append(hints, fullRunHint(r))
 	}
-	count := control.Count(int64(len(all)), "difference")
+	count := quantity.Count(int64(len(all)), "difference")
 	if len(all) >= maxDifferences {
 		count = "at least " + count
 	}

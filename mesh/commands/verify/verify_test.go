@@ -10,7 +10,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -24,7 +24,7 @@ func TestQuick_OnlyNewestSnapshotMustBeIntact(t *testing.T) {
 		t.Errorf("with a modified old snapshot: %+v, %v", got, err)
 	}
 	slices.Reverse(r.Snapshots)
-	if _, err := Quick(r); err == nil || control.AsError(err).Code != control.CodeReplicaDamaged {
+	if _, err := Quick(r); err == nil || problem.AsError(err).Code != problem.CodeReplicaDamaged {
 		t.Errorf("with a modified newest snapshot: %v", err)
 	}
 }

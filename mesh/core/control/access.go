@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"btrmesh/internal/machine/caller"
+	"btrmesh/internal/problem"
 )
 
 // Access is the permission level of a client. Each level includes the lower ones.
@@ -93,7 +94,7 @@ type redacter interface{ redact() }
 
 func (o *Operation) redact() {
 	const hidden = "file names are shown only to root and group " + changeGroup
-	if o.Error == nil || o.Error.Code != CodeReplicaDamaged || len(o.Error.Facts) == 0 {
+	if o.Error == nil || o.Error.Code != problem.CodeReplicaDamaged || len(o.Error.Facts) == 0 {
 		return
 	}
 	if o.Error.Args["found"] == "" { // its facts list the files that an earlier verification has marked
@@ -105,5 +106,5 @@ func (o *Operation) redact() {
 	args := maps.Clone(o.Error.Args)
 	args["found"] = hidden
 	delete(args, "file_hints")
-	o.Error = Explain(o.Error.Code, args)
+	o.Error = problem.Explain(o.Error.Code, args)
 }

@@ -15,6 +15,8 @@ import (
 	"net/http"
 	"syscall"
 	"time"
+
+	"btrmesh/internal/problem"
 )
 
 // maxAnswer bounds each line of an answer, in bytes.
@@ -48,7 +50,7 @@ func Call[Req, Resp any](ctx context.Context, c *Client, r Route[Req, Resp], req
 		return nil
 	})
 	if err == nil && answer.Raw == nil {
-		err = Errorf(CodeInternal, "the daemon sent an empty response.")
+		err = problem.Errorf(problem.CodeInternal, "the daemon sent an empty response.")
 	}
 	return answer, err
 }
@@ -58,7 +60,7 @@ func Call[Req, Resp any](ctx context.Context, c *Client, r Route[Req, Resp], req
 func Follow[Req, Item any](ctx context.Context, c *Client, r Route[Req, Item], req Req, fn func(Answer[Item]) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(cmp.Or(c.timeout, math.MaxInt64), func() { cancel(Fail(CodeTimeout, "limit", c.timeout)) })
+	timer := time.AfterFunc(cmp.Or(c.timeout, math.MaxInt64), func() { cancel(problem.Fail(problem.CodeTimeout, "limit", c.timeout)) })
 	defer timer.Stop()
 	body, err := c.send(ctx, r.Method, r.Path, req)
 	if err != nil {
@@ -74,7 +76,7 @@ func Follow[Req, Item any](ctx context.Context, c *Client, r Route[Req, Item], r
 			break // the line is truncated
 		}
 		if err != nil {
-			return AsError(err)
+			return problem.AsError(err)
 		}
 		if err := fn(a); err != nil {
 			return err
@@ -97,13 +99,13 @@ func (c *Client) send(ctx context.Context, method, pattern string, req any) (io.
 	if method == http.MethodPost {
 		content, err := json.Marshal(req)
 		if err != nil {
-			return nil, AsError(fmt.Errorf("encode request: %w", err))
+			return nil, problem.AsError(fmt.Errorf("encode request: %w", err))
 		}
 		body = bytes.NewReader(content)
 	}
 	hr, err := http.NewRequestWithContext(ctx, method, "http://btrmesh"+path, body)
 	if err != nil {
-		return nil, AsError(fmt.Errorf("make request: %w", err))
+		return nil, problem.AsError(fmt.Errorf("make request: %w", err))
 	}
 	resp, err := c.http.Do(hr)
 	if err != nil {
@@ -113,19 +115,19 @@ func (c *Client) send(ctx context.Context, method, pattern string, req any) (io.
 }
 
 // explain converts a connection failure to an *Error.
-func (c *Client) explain(ctx context.Context, err error) *Error {
-	if cause, ok := errors.AsType[*Error](context.Cause(ctx)); ok {
+func (c *Client) explain(ctx context.Context, err error) *problem.Error {
+	if cause, ok := errors.AsType[*problem.Error](context.Cause(ctx)); ok {
 		return cause
 	}
 	switch {
 	case ctx.Err() != nil:
-		return Errorf(CodeInterrupted, "interrupted.")
+		return problem.Errorf(problem.CodeInterrupted, "interrupted.")
 	case errors.Is(err, fs.ErrNotExist):
-		return Fail(CodeDaemonUnreachable, "socket", c.socket, "why", "no such file")
+		return problem.Fail(problem.CodeDaemonUnreachable, "socket", c.socket, "why", "no such file")
 	case errors.Is(err, fs.ErrPermission):
-		return Fail(CodeSocketDenied, "socket", c.socket)
+		return problem.Fail(problem.CodeSocketDenied, "socket", c.socket)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return Fail(CodeDaemonUnreachable, "socket", c.socket, "why", "connection refused")
+		return problem.Fail(problem.CodeDaemonUnreachable, "socket", c.socket, "why", "connection refused")
 	}
-	return Fail(CodeDaemonUnreachable, "socket", c.socket, "cut", err)
+	return problem.Fail(problem.CodeDaemonUnreachable, "socket", c.socket, "cut", err)
 }

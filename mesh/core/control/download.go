@@ -10,6 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // downloadStall is how long a client may stop reading a download, which holds a snapshot.
@@ -18,23 +22,10 @@ const downloadStall = 5 * time.Minute
 // maxWarningHeaders keeps the headers within the 4 KiB that nginx accepts by default.
 const maxWarningHeaders = 5
 
-// Attachment describes a download. It is sent in HTTP headers, and the body is the content.
-type Attachment struct {
-	Name      string `json:"-"`
-	SizeBytes int64  `json:"-"` // -1 for an archive
-	Snapshot  string `json:"-"`
-	// WarningLines has one line for each warning that is known at the start, such as a nested subvolume that is
-	// left empty. An archive ends with a file that has all warnings. It is text so that the type stays comparable.
-	WarningLines string `json:"-"`
-}
-
-// Downloader calls start once and writes the requested content to the result.
-type Downloader func(ctx context.Context, req DownloadFile, start func(Attachment) io.Writer) error
-
 // HandleDownload registers fn as the handler for r.
-func HandleDownload(s *Server, r Route[DownloadFile, Attachment], fn Downloader) {
+func HandleDownload(s *Server, r Route[fileapi.DownloadFile, fileapi.Attachment], fn fileapi.Downloader) {
 	s.mux.HandleFunc(r.Method+" "+r.Path, func(w http.ResponseWriter, hr *http.Request) {
-		var req DownloadFile
+		var req fileapi.DownloadFile
 		err := s.check(hr.Context(), r.Access)
 		if err == nil {
 			err = decode(&req, w, hr)
@@ -51,10 +42,10 @@ func HandleDownload(s *Server, r Route[DownloadFile, Attachment], fn Downloader)
 // ServeDownload streams a download as an attachment. The caller must have checked for Change access. It returns
 // an error only if nothing was written. A later failure aborts the handler, so that the client cannot mistake a
 // truncated download for a complete one.
-func ServeDownload(ctx context.Context, w http.ResponseWriter, req DownloadFile, fn Downloader) error {
-	ctx, silent := WithSilences(ctx)
+func ServeDownload(ctx context.Context, w http.ResponseWriter, req fileapi.DownloadFile, fn fileapi.Downloader) error {
+	ctx, silent := problem.WithSilences(ctx)
 	body := &attachmentWriter{w: w, silent: silent}
-	err := fn(ctx, req, func(a Attachment) io.Writer {
+	err := fn(ctx, req, func(a fileapi.Attachment) io.Writer {
 		body.attachment = a
 		return body
 	})
@@ -70,8 +61,8 @@ func ServeDownload(ctx context.Context, w http.ResponseWriter, req DownloadFile,
 // attachmentWriter delays the headers until the first byte.
 type attachmentWriter struct {
 	w          http.ResponseWriter
-	attachment Attachment
-	silent     func() []Silence
+	attachment fileapi.Attachment
+	silent     func() []problem.Silence
 	begun      bool
 }
 
@@ -106,7 +97,7 @@ func (a *attachmentWriter) Write(p []byte) (int, error) {
 // disposition returns the Content-Disposition for an escaped file name. It always has an ASCII name, which is
 // the only one that curl reads.
 func disposition(escaped string) string {
-	name := Plain(strings.ToValidUTF8(UnescapePath(escaped), "_"))
+	name := shell.Plain(strings.ToValidUTF8(shell.UnescapePath(escaped), "_"))
 	format := func(name string) string {
 		return mime.FormatMediaType("attachment", map[string]string{"filename": name})
 	}

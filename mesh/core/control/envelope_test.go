@@ -1,14 +1,16 @@
 package control
 
-import "testing"
+import (
+	"testing"
 
-func TestSilences_CanBeReadRepeatedly(t *testing.T) {
-	ctx, all := WithSilences(t.Context())
-	NoteSilence(ctx, Silence{Appliance: "nas-b"})
-	NoteSilence(ctx, Silence{Appliance: "nas-b"})
-	for range 2 {
-		if got := all(); len(got) != 1 || got[0].Appliance != "nas-b" {
-			t.Errorf("got %+v", got)
-		}
+	"btrmesh/internal/problem"
+)
+
+func TestEncodeError(t *testing.T) {
+	want := `{"schema":1,"kind":"error","code":"pool_not_found","exit":5,"message":"nas-b has no pool \"x\".",` +
+		`"facts":["tank"],"hints":["btrmesh pool list --on nas-b"],"args":{"pool":"x","pools":"tank","target":"nas-b"}}` + "\n"
+	if got := string(EncodeError(problem.Fail(problem.CodePoolNotFound, "target", "nas-b", "pool", "x", "pools",
+		[]string{"tank"}))); got != want {
+		t.Errorf("JSON is %s", got)
 	}
 }

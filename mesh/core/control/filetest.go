@@ -1,24 +1,9 @@
 package control
 
-import "time"
+import "btrmesh/files/fileapi"
 
-// TestRestore restores one small file from a copy to a new name and compares it with the source's snapshot. It
-// never overwrites anything.
-type TestRestore struct {
-	// Path is the share, directory or file to test. By default it is the first share that has a suitable file.
-	Path string `json:"path,omitempty"`
-	Cwd  string `json:"cwd,omitempty"`
-	To   string `json:"to,omitempty"` // an absolute directory; by default that of the file
-	Dry
-}
-
-// RestoreTest is a test restore whose file matched, or the plan of a dry run.
+// RestoreTest is the answer to a test restore.
 type RestoreTest struct {
-	Path      string    `json:"path"`     // SHARE/PATH; a valid TestRestore.Path
-	To        string    `json:"to"`       // the new file
-	Location  string    `json:"location"` // APPLIANCE:POOL of the copy
-	SizeBytes int64     `json:"size_bytes"`
-	TakenAt   time.Time `json:"taken_at"`           // of the snapshot
-	TestedAt  time.Time `json:"tested_at,omitzero"` // absent in a dry run
-	Plan      *Plan     `json:"plan,omitempty"`
+	fileapi.RestoreTest
+	Plan *Plan `json:"plan,omitempty"`
 }

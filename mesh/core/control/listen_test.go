@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -87,7 +88,7 @@ func TestServer_IdentifiesClient(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(ctx, l) }()
 	_, err = control.Call(t.Context(), control.NewClient(socket, time.Minute), control.RouteVersion, control.None{})
-	wantCode(t, err, control.CodeNoSuchRequest)
+	wantCode(t, err, problem.CodeNoSuchRequest)
 	want := syscall.Ucred{Pid: int32(os.Getpid()), Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid())}
 	if got := <-peers; got != want {
 		t.Errorf("peer is %+v, want %+v", got, want)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 )
 
@@ -89,7 +91,7 @@ type RemovalPreview struct {
 func (h HeldRemoval) Condition() Condition {
 	w := Condition{Code: "removal.held", Subject: h.By, Level: Degraded, Text: fmt.Sprintf(
 		"%s wants to remove %d of %s: %s. The removal is on hold until you decide.",
-		h.By, len(h.Subjects), Count(h.Members, "appliance"), strings.Join(h.Subjects, ", "))}
+		h.By, len(h.Subjects), quantity.Count(h.Members, "appliance"), strings.Join(h.Subjects, ", "))}
 	for _, name := range h.Subjects[:min(len(h.Subjects), 4)] { // keep the list of hints short
 		w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance keep %s  # reject", name),
 			shell.Command("sudo btrmesh appliance remove %s  # approve", name))
@@ -109,7 +111,7 @@ type Duplicate struct {
 // Condition returns a warning about d. It is critical, and can be resolved locally, only if d.Self is set.
 func (d Duplicate) Condition() Condition {
 	if d.Self {
-		e := Fail(CodeClonedIdentity, "here", d.Appliance, "addresses", d.Addresses)
+		e := problem.Fail(problem.CodeClonedIdentity, "here", d.Appliance, "addresses", d.Addresses)
 		return Condition{
 			Code: "appliance.duplicate", Subject: d.Appliance, Level: Critical,
 			Text: e.Msg + " To fix this, " + e.Facts[0] + ".", Hints: e.Hints,

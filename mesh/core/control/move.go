@@ -3,6 +3,9 @@ package control
 import (
 	"path"
 	"time"
+
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 // Rollback returns shares to an earlier state, in place. Exactly one of To, BeforeAlarm, Undo and Resume is set.
@@ -18,7 +21,7 @@ type Rollback struct {
 	AllowMissing bool `json:"allow_missing,omitempty"`
 	// Exact leaves a deleted nested subvolume deleted if the latest snapshot lacks it. It requires To.
 	Exact bool `json:"exact,omitempty"`
-	Bandwidth
+	fileapi.Bandwidth
 	Dry
 }
 
@@ -27,7 +30,7 @@ type TakeOver struct {
 	Shares []string `json:"shares,omitempty"`
 	All    bool     `json:"all,omitempty"`  // instead of Shares
 	From   string   `json:"from,omitempty"` // optional if only one appliance has replicas of Shares here
-	Tolerance
+	fileapi.Tolerance
 	Dry
 }
 
@@ -82,9 +85,9 @@ type ShareChange struct {
 	Saved      string       `json:"saved,omitempty"`      // the pinned snapshot of the previous state
 	SavedUntil time.Time    `json:"saved_until,omitzero"` // zero if that pin does not expire
 
-	Targets  []string `json:"targets,omitempty"` // where a failover or failback replicates it
-	Warnings []string `json:"warnings,omitempty"`
-	Error    *Error   `json:"error,omitempty"`
+	Targets  []string       `json:"targets,omitempty"` // where a failover or failback replicates it
+	Warnings []string       `json:"warnings,omitempty"`
+	Error    *problem.Error `json:"error,omitempty"`
 }
 
 // Subject returns the name of the share, followed by the path of the folder if there is one.

@@ -1,6 +1,10 @@
 package control
 
-import "fmt"
+import (
+	"fmt"
+
+	"btrmesh/internal/problem"
+)
 
 // Kinds of planned action, with the prefixes that the command line prints.
 const (
@@ -35,7 +39,7 @@ type Plan struct {
 	Removal *RemovalPreview `json:"removal,omitempty"`
 	Facts   []Fact          `json:"facts,omitempty"`
 	Actions []Action        `json:"actions,omitempty"`
-	Refused *Error          `json:"refused,omitempty"`
+	Refused *problem.Error  `json:"refused,omitempty"`
 }
 
 // Fact is a named line of a plan.

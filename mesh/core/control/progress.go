@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/quantity"
+)
 
 // Progress sums up the runs of an appliance that are active, that wait for their turn, or that ended
 // while those were under way.
@@ -43,7 +47,7 @@ func (p Progress) IsRoutine(now time.Time) bool {
 // Remaining estimates the time left, and reports whether that is possible. With Unmeasured runs it is a minimum.
 func (p Progress) Remaining() (time.Duration, bool) {
 	if p.RemainingSeconds > 0 {
-		return Seconds(p.RemainingSeconds), true
+		return quantity.Seconds(p.RemainingSeconds), true
 	}
 	if p.DoneBytes >= p.TotalBytes {
 		return 0, false

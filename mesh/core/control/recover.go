@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/problem"
+)
 
 // ReplaceAppliance gives the local replicas and grants of a lost appliance to its successor, and removes
 // the lost one from the mesh. Without a Successor it only does the latter, which frees the name.
@@ -81,8 +85,8 @@ type RecoveryPlan struct {
 	Policies []string         `json:"policies,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
 
-	PolicyRules []Policy  `json:"policy_rules,omitempty"` // the Policies, as they will be stored
-	Gaps        []Silence `json:"gaps,omitempty"`         // places that were not searched; the recovery then ends with an error
+	PolicyRules []Policy          `json:"policy_rules,omitempty"` // the Policies, as they will be stored
+	Gaps        []problem.Silence `json:"gaps,omitempty"`         // places that were not searched; the recovery then ends with an error
 
 	Restore *RestorePlan  `json:"restore_plan,omitempty"`
 	Adopts  []AdoptedDisk `json:"adopts,omitempty"`
@@ -117,4 +121,15 @@ type RecoveredShare struct {
 	Newer []NewerSnapshot `json:"newer,omitempty"`
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
+}
+
+// NothingToRecover refuses to take a vault over for a plan that is blocked.
+func NothingToRecover(plan RecoveryPlan) *problem.Error {
+	e := problem.Errorf(problem.CodeRunFailed, "no share can be recovered, so the vault was not taken over.")
+	for _, share := range plan.Shares {
+		if share.Problem != "" {
+			e = e.Fact("%s: %s", share.Share, share.Problem)
+		}
+	}
+	return e
 }

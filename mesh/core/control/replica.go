@@ -5,6 +5,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 // Replica describes a replica stored on this appliance.
@@ -84,8 +86,8 @@ type RestoreReplica struct {
 	Snapshot string `json:"snapshot,omitempty"`
 	As       string `json:"as"`
 	Pool     string `json:"pool,omitempty"` // of the new share, if the replica is in a vault
-	Tolerance
-	Bandwidth
+	fileapi.Tolerance
+	fileapi.Bandwidth
 	Dry
 }
 
@@ -93,8 +95,8 @@ type RestoreReplica struct {
 type PromoteReplica struct {
 	Replica string `json:"-" query:"replica"`
 	As      string `json:"as,omitempty"`
-	Tolerance
-	Bandwidth
+	fileapi.Tolerance
+	fileapi.Bandwidth
 	Dry
 }
 
@@ -188,19 +190,19 @@ type ConflictFile struct {
 // Operation is the progress of a long-running job other than a run, such as a verification. In a stream, only
 // the last item has EndedAt set.
 type Operation struct {
-	Kind           string        `json:"kind"`               // such as verify, repair, restore or rollback
-	Subject        string        `json:"subject"`            // for example, the replica's name
-	Snapshot       string        `json:"snapshot,omitempty"` // that a restore was asked for
-	Warning        string        `json:"warning,omitempty"`  // how the result falls short
-	Step           string        `json:"step,omitempty"`     // the part that is in progress
-	StartedAt      time.Time     `json:"started_at"`
-	EndedAt        time.Time     `json:"ended_at,omitzero"`
-	DoneBytes      int64         `json:"done_bytes"`
-	BytesPerSecond *float64      `json:"bytes_per_second,omitempty"` // over about 10 s
-	Verified       *Verification `json:"verified,omitempty"`
-	Checked        *VaultCheck   `json:"checked,omitempty"`
-	Pruned         *VaultPrune   `json:"pruned,omitempty"`
-	Error          *Error        `json:"error,omitempty"` // why it failed, or what it found wrong
+	Kind           string         `json:"kind"`               // such as verify, repair, restore or rollback
+	Subject        string         `json:"subject"`            // for example, the replica's name
+	Snapshot       string         `json:"snapshot,omitempty"` // that a restore was asked for
+	Warning        string         `json:"warning,omitempty"`  // how the result falls short
+	Step           string         `json:"step,omitempty"`     // the part that is in progress
+	StartedAt      time.Time      `json:"started_at"`
+	EndedAt        time.Time      `json:"ended_at,omitzero"`
+	DoneBytes      int64          `json:"done_bytes"`
+	BytesPerSecond *float64       `json:"bytes_per_second,omitempty"` // over about 10 s
+	Verified       *Verification  `json:"verified,omitempty"`
+	Checked        *VaultCheck    `json:"checked,omitempty"`
+	Pruned         *VaultPrune    `json:"pruned,omitempty"`
+	Error          *problem.Error `json:"error,omitempty"` // why it failed, or what it found wrong
 
 	Restore *RestorePlan `json:"restore_plan,omitempty"` // at the end of a restore of shares
 	// WarningList has the warnings that Warning joins. Only restores and recoveries set it, and 1.0.0 does not.

@@ -1,12 +1,16 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/problem"
+)
 
 // RestorePlan describes a restore of whole shares. Every such command has one, in its dry run and in its result.
 type RestorePlan struct {
-	Parts []RestorePart  `json:"parts"` // each share before its nested subvolumes
-	Space []RestoreSpace `json:"space,omitempty"`
-	Gaps  []Silence      `json:"gaps,omitempty"` // places that have copies and were not searched
+	Parts []RestorePart     `json:"parts"` // each share before its nested subvolumes
+	Space []RestoreSpace    `json:"space,omitempty"`
+	Gaps  []problem.Silence `json:"gaps,omitempty"` // places that have copies and were not searched
 }
 
 // PartAction says what a restore does with a subvolume.

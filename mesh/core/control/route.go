@@ -13,6 +13,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"btrmesh/internal/problem"
 )
 
 // Bounds of a request.
@@ -71,7 +73,7 @@ func HandleStream[Req, Item any](
 			err = s.check(hr.Context(), p.access())
 		}
 		if err == nil {
-			ctx, silent := WithSilences(hr.Context())
+			ctx, silent := problem.WithSilences(hr.Context())
 			err = fn(ctx, req, func(item Item) error {
 				h := NewHead(r.Kind, s.opts.Appliance(), s.opts.Now())
 				h.Silent = silent()
@@ -105,7 +107,7 @@ func isList(v any) bool {
 func decode(req any, w http.ResponseWriter, hr *http.Request) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, hr.Body, maxBody))
 	if err != nil {
-		return Usage("cannot read the request: %v.", err)
+		return problem.Usage("cannot read the request: %v.", err)
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the read timeout must not end a long response
 	if hr.Method == http.MethodPost {
@@ -116,7 +118,7 @@ func decode(req any, w http.ResponseWriter, hr *http.Request) error {
 			err = errors.New("unexpected data after the JSON object")
 		}
 		if err != nil && !errors.Is(err, io.EOF) { // there may be no body
-			return Usage("cannot read the request: %v.", err)
+			return problem.Usage("cannot read the request: %v.", err)
 		}
 	}
 	query := hr.URL.Query()
@@ -125,7 +127,7 @@ func decode(req any, w http.ResponseWriter, hr *http.Request) error {
 		text := cmp.Or(hr.PathValue(name), query.Get(name))
 		query.Del(name)
 		if len(text) > maxValue {
-			return Usage("%s is longer than %d bytes.", name, maxValue)
+			return problem.Usage("%s is longer than %d bytes.", name, maxValue)
 		}
 		if text == "" {
 			continue
@@ -133,11 +135,11 @@ func decode(req any, w http.ResponseWriter, hr *http.Request) error {
 		if value.Kind() == reflect.String { // includes named types, such as Range
 			value.SetString(text)
 		} else if json.Unmarshal([]byte(text), value.Addr().Interface()) != nil {
-			return Usage("%s cannot be %q.", name, text)
+			return problem.Usage("%s cannot be %q.", name, text)
 		}
 	}
 	for name := range query {
-		return Usage("the request has no parameter %q.", name)
+		return problem.Usage("the request has no parameter %q.", name)
 	}
 	return nil
 }
@@ -154,7 +156,7 @@ func target(pattern string, req any) (string, error) {
 		case name == "":
 		case strings.Contains(pattern, place):
 			if text == "" || text == "." || text == ".." {
-				return "", Usage("%q is not valid as %s name.", text, article(name))
+				return "", problem.Usage("%q is not valid as %s name.", text, problem.Article(name))
 			}
 			path = strings.Replace(path, place, url.PathEscape(text), 1)
 		case !value.IsZero():

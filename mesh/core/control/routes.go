@@ -1,5 +1,7 @@
 package control
 
+import "btrmesh/files/fileapi"
+
 // The routes of the API, in the order of the command tree. They must not be modified.
 var (
 	RouteStatus   = Route[StatusRequest, Status]{"GET", "/v1/status", Read, "status"}
@@ -132,16 +134,16 @@ var (
 	RouteConflicts          = Route[TaskRequest, Conflicts]{"GET", "/v1/tasks/{task}/conflicts", Change, "task.conflicts"}
 
 	RouteSamba         = Route[SambaRequest, SambaView]{"GET", "/v1/samba", Read, "generate.samba"}
-	RouteFileSnapshots = Route[FileRequest, []FileSnapshot]{"GET", "/v1/files/snapshots", Change, "file.snapshots"}
-	RouteFileVersions  = Route[FileRequest, []FileVersion]{"GET", "/v1/files/versions", Change, "file.versions"}
-	RouteFileList      = Route[ListFiles, FileList]{"GET", "/v1/files", Change, "file.ls"}
-	RouteFileFind      = Route[FindFiles, FileList]{"GET", "/v1/files/find", Change, "file.find"}
-	RouteFileSearch    = Route[SearchFiles, FoundFiles]{"GET", "/v1/files/search", Change, "file.search"}
-	RouteFileDeletions = Route[ListDeletions, FoundFiles]{"GET", "/v1/files/deleted", Change, "file.deleted"}
-	RouteFileRestore   = Route[RestoreFile, FileRestore]{"POST", "/v1/files/restore", Change, "file.restore"}
-	RouteFileTest      = Route[TestRestore, RestoreTest]{"POST", "/v1/files/test", Change, "file.test"}
-	RouteFileDownload  = Route[DownloadFile, Attachment]{"GET", "/v1/files/download", Change, "file.download"}
-	RouteSnapshotDiff  = Route[DiffSnapshots, SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}
+	RouteFileSnapshots = Route[fileapi.FileRequest, []fileapi.FileSnapshot]{"GET", "/v1/files/snapshots", Change, "file.snapshots"}
+	RouteFileVersions  = Route[fileapi.FileRequest, []fileapi.FileVersion]{"GET", "/v1/files/versions", Change, "file.versions"}
+	RouteFileList      = Route[fileapi.ListFiles, fileapi.FileList]{"GET", "/v1/files", Change, "file.ls"}
+	RouteFileFind      = Route[fileapi.FindFiles, fileapi.FileList]{"GET", "/v1/files/find", Change, "file.find"}
+	RouteFileSearch    = Route[fileapi.SearchFiles, fileapi.FoundFiles]{"GET", "/v1/files/search", Change, "file.search"}
+	RouteFileDeletions = Route[fileapi.ListDeletions, fileapi.FoundFiles]{"GET", "/v1/files/deleted", Change, "file.deleted"}
+	RouteFileRestore   = Route[fileapi.RestoreFile, fileapi.FileRestore]{"POST", "/v1/files/restore", Change, "file.restore"}
+	RouteFileTest      = Route[fileapi.TestRestore, RestoreTest]{"POST", "/v1/files/test", Change, "file.test"}
+	RouteFileDownload  = Route[fileapi.DownloadFile, fileapi.Attachment]{"GET", "/v1/files/download", Change, "file.download"}
+	RouteSnapshotDiff  = Route[fileapi.DiffSnapshots, fileapi.SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}
 
 	RouteSnapshots           = Route[ListSnapshots, []Snapshot]{"GET", "/v1/snapshots", Read, "snapshot.list"}
 	RouteSnapshotCreate      = Route[CreateSnapshot, SnapshotChange]{"POST", "/v1/snapshots", Change, "snapshot.create"}

@@ -1,8 +1,12 @@
 package control
 
 import (
+	"cmp"
 	"time"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/state/task"
 )
 
@@ -37,20 +41,20 @@ type Record = task.Record
 // active run has the result ResultRunning.
 type Run struct {
 	Record
-	Appliance           string   `json:"appliance,omitempty"` // the reporting appliance
-	Self                bool     `json:"self,omitempty"`
-	Side                string   `json:"side"`                             // SendSide or ReceiveSide
-	Peer                string   `json:"peer"`                             // the other appliance
-	Kind                string   `json:"kind,omitempty"`                   // full, incremental; empty when nothing was sent
-	TookSeconds         *float64 `json:"took_seconds,omitempty"`           // nil while running
-	BytesPerSecond      *float64 `json:"bytes_per_second,omitempty"`       // of StreamBytes: the mean, or the last 10 s or so while running
-	LimitBytesPerSecond *int64   `json:"limit_bytes_per_second,omitempty"` // lowest applicable limit; nil: unlimited
-	AtLimit             bool     `json:"at_limit,omitempty"`               // the limit is the bottleneck
-	Result              Result   `json:"result"`
-	Reason              string   `json:"reason,omitempty"`     // why it did not succeed, or what it waits for, in a few words
-	Error               *Error   `json:"error,omitempty"`      // the full error, with hints
-	MadeUpBy            uint64   `json:"made_up_by,omitempty"` // later run that brought the replica up to date
-	Skipped             bool     `json:"skipped,omitempty"`    // it failed on an earlier snapshot; the next run sends the current state
+	Appliance           string         `json:"appliance,omitempty"` // the reporting appliance
+	Self                bool           `json:"self,omitempty"`
+	Side                string         `json:"side"`                             // SendSide or ReceiveSide
+	Peer                string         `json:"peer"`                             // the other appliance
+	Kind                string         `json:"kind,omitempty"`                   // full, incremental; empty when nothing was sent
+	TookSeconds         *float64       `json:"took_seconds,omitempty"`           // nil while running
+	BytesPerSecond      *float64       `json:"bytes_per_second,omitempty"`       // of StreamBytes: the mean, or the last 10 s or so while running
+	LimitBytesPerSecond *int64         `json:"limit_bytes_per_second,omitempty"` // lowest applicable limit; nil: unlimited
+	AtLimit             bool           `json:"at_limit,omitempty"`               // the limit is the bottleneck
+	Result              Result         `json:"result"`
+	Reason              string         `json:"reason,omitempty"`     // why it did not succeed, or what it waits for, in a few words
+	Error               *problem.Error `json:"error,omitempty"`      // the full error, with hints
+	MadeUpBy            uint64         `json:"made_up_by,omitempty"` // later run that brought the replica up to date
+	Skipped             bool           `json:"skipped,omitempty"`    // it failed on an earlier snapshot; the next run sends the current state
 
 	// Only runs recorded by release 999400e have these figures.
 	ApartBytes int64  `json:"apart_bytes,omitempty"` // stream offset at which the run left a shared send
@@ -84,7 +88,7 @@ func (r Run) Remaining() (time.Duration, bool) {
 	}
 	left := max(0, r.EstimateBytes-r.AppliedBytes)
 	const longest = 1000 * 24 * 3600 // seconds; longer estimates are meaningless
-	return Seconds(min(float64(left) / *r.BytesPerSecond, longest)), true
+	return quantity.Seconds(min(float64(left) / *r.BytesPerSecond, longest)), true
 }
 
 // RunTask asks for a run as soon as possible. Full allows a full send of a
@@ -130,3 +134,17 @@ type HistoryRequest struct {
 
 // RunLocal is the Kind of a run of a local-only task.
 const RunLocal = "local"
+
+// RunError returns the error for a run that ended without success.
+func RunError(r Run) *problem.Error {
+	daemonStopping := r.Error != nil && r.Error.Code == problem.CodeInterrupted
+	switch {
+	case r.Result == ResultCancelled:
+		return fail.RunCancelled(r.Task, r.Number)
+	case r.Result == ResultPaused && !daemonStopping:
+		return fail.RunPaused(r.Task, r.Number, r.Reason)
+	case r.Error != nil:
+		return r.Error
+	}
+	return fail.RunFailed(r.Task, r.Number, cmp.Or(r.Reason, string(r.Result)))
+}

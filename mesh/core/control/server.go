@@ -13,6 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/internal/machine/caller"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 )
 
 // maxClients bounds the connections served at a time; more wait to be accepted.
@@ -52,7 +54,7 @@ func NewServer(o Options) *Server {
 	}
 	s := &Server{opts: o, mux: http.NewServeMux()}
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(&responder{w: w}, r, Fail(CodeNoSuchRequest, "request", r.Method+" "+Plain(r.URL.Path)))
+		s.fail(&responder{w: w}, r, problem.Fail(problem.CodeNoSuchRequest, "request", r.Method+" "+shell.Plain(r.URL.Path)))
 	})
 	return s
 }
@@ -124,9 +126,9 @@ func (s *Server) check(ctx context.Context, needs Access) error {
 	case has >= needs:
 		return nil
 	case has == NoAccess:
-		return Fail(CodeSocketDenied, "socket", s.opts.Socket)
+		return problem.Fail(problem.CodeSocketDenied, "socket", s.opts.Socket)
 	}
-	return Fail(CodeReadOnlyUser)
+	return problem.Fail(problem.CodeReadOnlyUser)
 }
 
 // fail sends err as the response, or as the last line of a stream that has started. It logs internal errors
@@ -135,11 +137,11 @@ func (s *Server) fail(w *responder, r *http.Request, err error) {
 	if r.Context().Err() != nil && errors.Is(err, context.Canceled) {
 		return
 	}
-	e := AsError(err)
-	if e.Code == CodeInternal {
+	e := problem.AsError(err)
+	if e.Code == problem.CodeInternal {
 		s.opts.Log.Error("request failed", "request", r.Pattern, "err", err)
 	}
-	if err := w.write(e.Status(), e.JSON()); err != nil {
+	if err := w.write(e.Status(), EncodeError(e)); err != nil {
 		s.opts.Log.Debug("answer not delivered", "err", err)
 	}
 }

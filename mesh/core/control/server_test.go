@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -52,9 +53,9 @@ func serve(t *testing.T, access control.Access, register func(*control.Server)) 
 }
 
 // wantCode checks that err is an API error with a code.
-func wantCode(t *testing.T, err error, code string) control.Error {
+func wantCode(t *testing.T, err error, code string) problem.Error {
 	t.Helper()
-	e, ok := errors.AsType[*control.Error](err)
+	e, ok := errors.AsType[*problem.Error](err)
 	if !ok || e.Code != code {
 		t.Fatalf("error is %v, want code %s", err, code)
 	}
@@ -125,7 +126,7 @@ func TestServer_DeniesChangeToReader(t *testing.T) {
 		})
 	})
 	_, err := control.Call(t.Context(), c, control.RouteService, control.SetService{})
-	if e := wantCode(t, err, control.CodeReadOnlyUser); e.Exit != control.ExitNotAllowed {
+	if e := wantCode(t, err, problem.CodeReadOnlyUser); e.Exit != problem.ExitNotAllowed {
 		t.Errorf("exit is %d", e.Exit)
 	}
 }
@@ -138,17 +139,17 @@ func TestServer_DeniesUnauthorizedUser(t *testing.T) {
 		})
 	})
 	_, err := control.Call(t.Context(), c, control.RouteVersion, control.None{})
-	wantCode(t, err, control.CodeSocketDenied)
+	wantCode(t, err, problem.CodeSocketDenied)
 }
 
 func TestServer_UnknownRoute(t *testing.T) {
 	c := serve(t, control.Change, func(*control.Server) {})
 	_, err := control.Call(t.Context(), c, control.RouteVersion, control.None{})
-	wantCode(t, err, control.CodeNoSuchRequest)
+	wantCode(t, err, problem.CodeNoSuchRequest)
 }
 
 func TestClient_ReceivesCompleteError(t *testing.T) {
-	want := control.Fail(control.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "tank")
+	want := problem.Fail(problem.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "tank")
 	c := serve(t, control.Change, func(s *control.Server) {
 		control.Handle(s, control.RouteTaskAdd, func(context.Context, control.AddTask) (control.TaskChange, error) {
 			return control.TaskChange{}, want
@@ -158,11 +159,11 @@ func TestClient_ReceivesCompleteError(t *testing.T) {
 		})
 	})
 	_, err := control.Call(t.Context(), c, control.RouteTaskAdd, control.AddTask{})
-	if diff := cmp.Diff(*want, wantCode(t, err, control.CodeNotGranted)); diff != "" {
+	if diff := cmp.Diff(*want, wantCode(t, err, problem.CodeNotGranted)); diff != "" {
 		t.Error(diff)
 	}
 	_, err = control.Call(t.Context(), c, control.RouteTask, control.TaskRequest{Task: "x"})
-	if e := wantCode(t, err, control.CodeInternal); e.Msg != "disk on fire." || e.Exit != 1 {
+	if e := wantCode(t, err, problem.CodeInternal); e.Msg != "disk on fire." || e.Exit != 1 {
 		t.Errorf("error is %+v", e)
 	}
 }
@@ -176,7 +177,7 @@ func TestStream_EndsWithError(t *testing.T) {
 						return err
 					}
 				}
-				return control.Fail(control.CodeTaskDisabled, "task", r.Task)
+				return problem.Fail(problem.CodeTaskDisabled, "task", r.Task)
 			})
 	})
 	var done []int64
@@ -188,7 +189,7 @@ func TestStream_EndsWithError(t *testing.T) {
 			done = append(done, a.Value.AppliedBytes)
 			return nil
 		})
-	wantCode(t, err, control.CodeTaskDisabled)
+	wantCode(t, err, problem.CodeTaskDisabled)
 	if diff := cmp.Diff([]int64{0, 1, 2}, done); diff != "" {
 		t.Error(diff)
 	}
@@ -226,7 +227,7 @@ func TestStream_EndsOnShutdown(t *testing.T) {
 						return err
 					}
 					<-ctx.Done()
-					return control.Errorf(control.CodeInterrupted, "the daemon stops.")
+					return problem.Errorf(problem.CodeInterrupted, "the daemon stops.")
 				})
 		})
 		go func() {
@@ -238,7 +239,7 @@ func TestStream_EndsOnShutdown(t *testing.T) {
 		}()
 		<-begun
 	})
-	wantCode(t, <-result, control.CodeInterrupted)
+	wantCode(t, <-result, problem.CodeInterrupted)
 }
 
 func TestClient_Timeout(t *testing.T) {
@@ -249,7 +250,7 @@ func TestClient_Timeout(t *testing.T) {
 	}
 	defer closeAll(t, l)
 	_, err = control.Call(t.Context(), control.NewClient(socket, 30*time.Millisecond), control.RouteVersion, control.None{})
-	if e := wantCode(t, err, control.CodeTimeout); e.Msg != "the daemon did not answer within 30ms." || e.Exit != 124 {
+	if e := wantCode(t, err, problem.CodeTimeout); e.Msg != "the daemon did not answer within 30ms." || e.Exit != 124 {
 		t.Errorf("error is %+v", e)
 	}
 }
@@ -257,7 +258,7 @@ func TestClient_Timeout(t *testing.T) {
 func TestClient_MissingDaemon(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "none.sock")
 	_, err := control.Call(t.Context(), control.NewClient(socket, time.Minute), control.RouteVersion, control.None{})
-	e := wantCode(t, err, control.CodeDaemonUnreachable)
+	e := wantCode(t, err, problem.CodeDaemonUnreachable)
 	want := "cannot reach the daemon at " + socket + ": no such file. It does not appear to be running."
 	if e.Msg != want || e.Exit != 3 {
 		t.Errorf("message is %q, want %q", e.Msg, want)
@@ -283,7 +284,7 @@ func TestClient_RejectsInvalidResponse(t *testing.T) {
 			srv.Start()
 			defer srv.Close()
 			_, err = control.Call(t.Context(), control.NewClient(socket, time.Minute), control.RouteVersion, control.None{})
-			wantCode(t, err, control.CodeInternal)
+			wantCode(t, err, problem.CodeInternal)
 		})
 	}
 }

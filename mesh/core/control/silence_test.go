@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -19,7 +20,7 @@ func TestNoteSilence_SortedInHeader(t *testing.T) {
 			}
 			var wg sync.WaitGroup
 			for _, name := range []string{"nas-d", "nas-b", "nas-c"} {
-				wg.Go(func() { control.NoteSilence(ctx, control.Silence{Appliance: name, AsOf: testTime.UTC()}) })
+				wg.Go(func() { problem.NoteSilence(ctx, problem.Silence{Appliance: name, AsOf: testTime.UTC()}) })
 			}
 			wg.Wait()
 			return nil, nil
@@ -29,7 +30,7 @@ func TestNoteSilence_SortedInHeader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []control.Silence{
+	want := []problem.Silence{
 		{Appliance: "nas-b", AsOf: testTime.UTC()},
 		{Appliance: "nas-c", AsOf: testTime.UTC()},
 		{Appliance: "nas-d", AsOf: testTime.UTC()},
@@ -46,8 +47,8 @@ func TestNoteSilence_SortedInHeader(t *testing.T) {
 func TestNoteSilence_IgnoredOutsideRequest(t *testing.T) {
 	c := serve(t, control.Read, func(s *control.Server) {
 		control.Handle(s, control.RoutePools, func(ctx context.Context, _ control.Where) ([]control.Pool, error) {
-			control.NoteSilence(t.Context(), control.Silence{Appliance: "outside"})
-			control.NoteSilence(ctx, control.Silence{Appliance: "inside"})
+			problem.NoteSilence(t.Context(), problem.Silence{Appliance: "outside"})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: "inside"})
 			return nil, nil
 		})
 	})
@@ -55,7 +56,7 @@ func TestNoteSilence_IgnoredOutsideRequest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([]control.Silence{{Appliance: "inside"}}, answer.Silent); diff != "" {
+	if diff := cmp.Diff([]problem.Silence{{Appliance: "inside"}}, answer.Silent); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/problem"
+)
 
 // SpaceRequest asks what uses the space.
 type SpaceRequest struct {
@@ -114,7 +118,7 @@ type Purged struct {
 	Losses         []PurgeLoss     `json:"losses"`
 	ReadOnlyShares []ReadOnlyShare `json:"read_only_shares"`
 	// Error is set if the purge cannot start, which only a dry run reports here, or if it leaves out a pool.
-	Error *Error `json:"error,omitempty"`
+	Error *problem.Error `json:"error,omitempty"`
 	// Blocked means that Error keeps the purge from starting.
 	Blocked bool `json:"blocked,omitempty"`
 }

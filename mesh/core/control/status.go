@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/problem"
+)
 
 // Status is the overview of an appliance and of its mesh.
 type Status struct {
@@ -53,13 +57,13 @@ type StatusRequest struct {
 
 // Exit returns the exit code of `status --check`: that of the worst warning.
 func (s Status) Exit() int {
-	exit := ExitOK
+	exit := problem.ExitOK
 	for _, w := range s.Warnings {
 		switch w.Level {
 		case Critical:
-			return ExitCritical
+			return problem.ExitCritical
 		case Degraded:
-			exit = ExitDegraded
+			exit = problem.ExitDegraded
 		}
 	}
 	return exit

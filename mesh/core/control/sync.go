@@ -1,5 +1,7 @@
 package control
 
+import "btrmesh/internal/problem"
+
 // SyncShares runs the tasks of shares and of their nested subvolumes now. Without Shares it runs all enabled tasks.
 // Closing the connection ends the reports but not the runs.
 type SyncShares struct {
@@ -21,11 +23,11 @@ type Sync struct {
 
 	PlaceProgress []PlaceProgress `json:"place_progress,omitempty"` // of the places that the sync still waits for
 
-	Done     bool       `json:"done"`
-	Copies   []SyncCopy `json:"copies,omitempty"`
-	Disabled []string   `json:"disabled,omitempty"` // the tasks that were left out
-	Returned []string   `json:"returned,omitempty"` // those of them that the end of a failover has stopped
-	Error    *Error     `json:"error,omitempty"`    // nil if everything was copied
+	Done     bool           `json:"done"`
+	Copies   []SyncCopy     `json:"copies,omitempty"`
+	Disabled []string       `json:"disabled,omitempty"` // the tasks that were left out
+	Returned []string       `json:"returned,omitempty"` // those of them that the end of a failover has stopped
+	Error    *problem.Error `json:"error,omitempty"`    // nil if everything was copied
 
 	Idle []string `json:"idle,omitempty"` // the local disks that SyncShares.To names, once they can be unmounted
 
@@ -35,12 +37,12 @@ type Sync struct {
 
 // SyncCopy is the outcome for one share in one place.
 type SyncCopy struct {
-	Share  string `json:"share"`
-	Place  string `json:"place,omitempty"` // APPLIANCE:POOL; empty if the share has no place or only local snapshots
-	Task   string `json:"task,omitempty"`
-	Result Result `json:"result,omitempty"` // empty in a dry run
-	Bytes  int64  `json:"bytes"`
-	Error  *Error `json:"error,omitempty"`
+	Share  string         `json:"share"`
+	Place  string         `json:"place,omitempty"` // APPLIANCE:POOL; empty if the share has no place or only local snapshots
+	Task   string         `json:"task,omitempty"`
+	Result Result         `json:"result,omitempty"` // empty in a dry run
+	Bytes  int64          `json:"bytes"`
+	Error  *problem.Error `json:"error,omitempty"`
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/files/fileapi"
 	"btrmesh/state/task"
 )
 
@@ -175,8 +176,8 @@ type RestoreTask struct {
 	Task     string `json:"-" query:"task"`
 	As       string `json:"as"`
 	Snapshot string `json:"snapshot,omitempty"`
-	Tolerance
-	Bandwidth
+	fileapi.Tolerance
+	fileapi.Bandwidth
 	Dry
 }
 

@@ -28,12 +28,6 @@ const (
 	VaultOnSSHServer  VaultKind = "sftp"
 )
 
-// The arguments of CodeHostKeyNeeded and CodeLoginNeeded.
-const (
-	ArgHostKey   = "host_key"
-	ArgPublicKey = "public_key"
-)
-
 // Vault is an encrypted repository in restic's format.
 type Vault struct {
 	Name      string     `json:"name"`

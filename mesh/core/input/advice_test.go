@@ -4,17 +4,17 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 func TestRate_NamesAmbiguousUnit(t *testing.T) {
-	if _, err := Rate("--limit", "10 Mb/s"); err == nil || !strings.Contains(control.AsError(err).Text(), "bits or bytes") {
+	if _, err := Rate("--limit", "10 Mb/s"); err == nil || !strings.Contains(problem.AsError(err).Text(), "bits or bytes") {
 		t.Errorf("error is %v", err)
 	}
 }
 
 func TestAt_SuggestsScheduleForSeveralTimes(t *testing.T) {
-	if _, err := At("--at", "02:00,14:00"); err == nil || !strings.Contains(control.AsError(err).Text(), "schedule") {
+	if _, err := At("--at", "02:00,14:00"); err == nil || !strings.Contains(problem.AsError(err).Text(), "schedule") {
 		t.Errorf("error is %v", err)
 	}
 }

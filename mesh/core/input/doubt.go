@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 )
 
 // Doubt returns a warning if text is valid for the flag but probably not what the user meant, or "".
@@ -24,7 +24,7 @@ func Doubt(flag, text string) string {
 	case "min-keep", "for":
 		spelledOut := strings.ContainsAny(parse.Normalize(text), "si") // as in 30s and 6min
 		if d, err := Duration(flag, text); err == nil && d < time.Hour && !spelledOut {
-			return fmt.Sprintf("%s means %s. For days or months, write 30d or 6mo.", text, control.InWords(d))
+			return fmt.Sprintf("%s means %s. For days or months, write 30d or 6mo.", text, quantity.InWords(d))
 		}
 	}
 	return ""

@@ -1,5 +1,5 @@
 // Package input converts the text of a flag, form field or file to a setting. Its errors are
-// *control.Error values that show the expected form. The argument field names the setting in errors.
+// *problem.Error values that show the expected form. The argument field names the setting in errors.
 package input
 
 import (
@@ -11,16 +11,16 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state/task"
 )
 
 // Invalid returns the error for text that cannot be read. advice describes the expected form.
-func Invalid(field, text, advice string) *control.Error {
-	return control.Usage("cannot read %s %.80q.", field, text).Fact("%s", advice)
+func Invalid(field, text, advice string) *problem.Error {
+	return problem.Usage("cannot read %s %.80q.", field, text).Fact("%s", advice)
 }
 
 // isOff reports whether text removes a limit.

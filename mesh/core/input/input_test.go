@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 )
 
 // randomAmount is spread evenly over the orders of magnitude from 1<<least to 1<<most.
@@ -30,12 +30,12 @@ func TestParse_ReadsPrintedQuantities(t *testing.T) {
 		return int64(d), err
 	}
 	for range 2000 {
-		n, units := randomAmount(r, 0, 61), control.Units(r.IntN(3))
+		n, units := randomAmount(r, 0, 61), quantity.Units(r.IntN(3))
 		near(units.Size(n), parse.Size, n, 0.05)
 		near(units.Rate(float64(n)), parse.Rate, n, 0.05)
 		d := time.Duration(randomAmount(r, 0, 30)) * time.Second
-		near(control.Duration(d), duration, int64(d), 0.05)
-		near(control.InWords(d), duration, int64(d), 0.5)
+		near(quantity.Duration(d), duration, int64(d), 0.05)
+		near(quantity.InWords(d), duration, int64(d), 0.5)
 	}
 }
 

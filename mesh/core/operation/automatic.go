@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 )
 
 type automaticKey struct{}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 )
 
 // due holds a task's next start time and the reason for it.
@@ -66,14 +66,14 @@ func (d due) cause(now time.Time) string {
 	case d.retry != "":
 		return "retrying after: " + d.retry
 	case late >= time.Second:
-		return "due since " + control.Duration(late)
+		return "due since " + quantity.Duration(late)
 	}
 	return "due"
 }
 
 // wait describes why a task is not due yet.
 func (d due) wait(now time.Time) string {
-	in := control.Duration(d.at.Sub(now).Truncate(time.Second))
+	in := quantity.Duration(d.at.Sub(now).Truncate(time.Second))
 	switch {
 	case d.why != "":
 		return "next try in " + in + ": " + d.why

@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 )
 
 // clockSlack is how far in the future the newest snapshot may be before Retain distrusts the clock.
@@ -85,7 +85,7 @@ func (v *Verdict) judge(k Keep, pins map[btrfs.UUID]string, now time.Time) {
 		v.keep("modified")
 	}
 	if k.MinAge > 0 && !k.hasReachedMinAge(v.Snapshot, now) {
-		v.keep("younger than " + control.Duration(k.MinAge))
+		v.keep("younger than " + quantity.Duration(k.MinAge))
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 )
 
 // LeastEvery is the minimum task interval. Plan rounds shorter intervals up to it.
@@ -85,7 +85,7 @@ func (t Task) runningStep(v View, now time.Time) Step {
 	}
 	s := Step{Kind: Wait, Task: t.Name, Until: allowed.Until, Limit: allowed.Limit, Reason: "running", Running: true}
 	if !t.LastStart.IsZero() {
-		s.Reason = "running for " + control.Duration(max(0, now.Sub(t.LastStart)).Truncate(time.Second))
+		s.Reason = "running for " + quantity.Duration(max(0, now.Sub(t.LastStart)).Truncate(time.Second))
 	}
 	return s
 }

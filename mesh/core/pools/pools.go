@@ -22,6 +22,8 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -295,7 +297,7 @@ func (p *Set) Names(ctx context.Context) []string {
 	for _, pool := range p.All(ctx) {
 		text := pool.Name
 		if space, err := pool.Space(); err == nil {
-			text = fmt.Sprintf("%s, %s free", pool.Name, control.Size(space.Free))
+			text = fmt.Sprintf("%s, %s free", pool.Name, quantity.Size(space.Free))
 		}
 		list = append(list, text)
 	}
@@ -304,5 +306,5 @@ func (p *Set) Names(ctx context.Context) []string {
 
 // Unreadable formats a read error in a pool, truncating long error texts.
 func Unreadable(pool string, err error) string {
-	return control.Plain(fmt.Sprintf("pool %s cannot be read: %.300s", pool, err))
+	return shell.Plain(fmt.Sprintf("pool %s cannot be read: %.300s", pool, err))
 }

@@ -8,12 +8,13 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/blockdev"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 )
 
 // View describes the state of a pool and how to fix it if it is unusable.
@@ -71,9 +72,9 @@ func (e *Error) Error() string { return e.Problem }
 // Unwrap returns e.Stall.
 func (e *Error) Unwrap() error { return e.Stall }
 
-// As lets errors.As convert e to a *control.Error for the operator.
+// As lets errors.As convert e to a *problem.Error for the operator.
 func (e *Error) As(target any) bool {
-	controlErr, ok := target.(**control.Error)
+	controlErr, ok := target.(**problem.Error)
 	if ok {
 		*controlErr = fail.PoolAbsent(e.Problem, e.Hints)
 	}
@@ -179,7 +180,7 @@ func (f Facts) discover() []View {
 		name, meant := f.name(m)
 		switch {
 		case m.UUID.IsZero():
-			v.Problem = control.Plain(m.Err.Error())
+			v.Problem = shell.Plain(m.Err.Error())
 		case name == "":
 			v.Problem = shell.Command("the btrfs at %s is not a pool because it has no label; "+
 				"to make it one: sudo btrfs filesystem label %s NAME", m.Path, m.Path)

@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 	"btrmesh/stream/wire"
 )
 
@@ -44,7 +44,7 @@ func (r Room) Refuse(estimate int64) *wire.Refusal {
 		return &wire.Refusal{
 			Code: wire.QuotaExceeded,
 			Args: map[string]string{
-				"used": control.IEC.Used(int64(r.Used), int64(r.Quota)), "need": control.Size(need),
+				"used": quantity.IEC.Used(int64(r.Used), int64(r.Quota)), "need": quantity.Size(need),
 				"enough": wholeUnits(r.Used + need),
 			},
 		}
@@ -53,12 +53,12 @@ func (r Room) Refuse(estimate int64) *wire.Refusal {
 		refusal := &wire.Refusal{
 			Code: wire.NoSpace,
 			Args: map[string]string{
-				"free": control.Size(r.Space.Free), "need": control.Size(rest),
+				"free": quantity.Size(r.Space.Free), "need": quantity.Size(rest),
 				"reserve": fmt.Sprintf("%d%%", ReservePercent),
 			},
 		}
 		if r.All > 0 {
-			refusal.Args["replicas"], refusal.Args["own"] = control.Size(r.All), control.Size(r.Used)
+			refusal.Args["replicas"], refusal.Args["own"] = quantity.Size(r.All), quantity.Size(r.Used)
 		}
 		return refusal
 	}
@@ -148,14 +148,14 @@ func (r Room) Exceeded(err error) *wire.Refusal {
 		return &wire.Refusal{
 			Code: wire.QuotaExceeded,
 			Text: fmt.Sprintf("%s of %s granted were used; this run exceeded the remainder. The partial data is discarded",
-				control.Size(r.Used), control.Size(r.Quota)),
+				quantity.Size(r.Used), quantity.Size(r.Quota)),
 		}
 	}
 	return &wire.Refusal{
 		Code: wire.NoSpace,
 		Text: fmt.Sprintf("%s were free when the run began and the reserve is %d%%; "+
 			"this run and other writers used up the available space. The partial data is discarded",
-			control.Size(r.Space.Free), ReservePercent),
+			quantity.Size(r.Space.Free), ReservePercent),
 	}
 }
 

@@ -13,8 +13,9 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/certs"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/hook"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
@@ -34,7 +35,7 @@ var (
 )
 
 // CodeConnectionLost is the code of a run whose connection was lost.
-const CodeConnectionLost = control.CodeConnectionLost
+const CodeConnectionLost = problem.CodeConnectionLost
 
 // PausedError ends a run because the window of its task ended.
 type PausedError struct{ Until string } // "until 22:00"
@@ -115,24 +116,24 @@ type Explainer struct {
 	Task        state.Task
 }
 
-// failure calls control.Fail with the task's names as additional arguments.
-func (e Explainer) failure(code string, args ...any) *control.Error {
+// failure calls problem.Fail with the task's names as additional arguments.
+func (e Explainer) failure(code string, args ...any) *problem.Error {
 	t := e.Task
 	names := []any{
 		"source", e.Here, "target", e.There, "pool", t.TargetPool, "task", t.Name, "share", t.Share,
 		"replica", t.Replica() + "@" + e.Here, "every", t.EverySeconds,
 	}
-	return control.Fail(code, append(names, args...)...)
+	return problem.Fail(code, append(names, args...)...)
 }
 
 // selfExplained is an error whose cause, such as a full disk, is not about the task's own pool.
 type selfExplained interface {
 	error
-	Explanation() *control.Error
+	Explanation() *problem.Error
 }
 
 // Explain converts err into a user-facing error with hints.
-func (e Explainer) Explain(err error) *control.Error {
+func (e Explainer) Explain(err error) *problem.Error {
 	var (
 		refused *wire.Refusal
 		silent  *stream.UnreachableError
@@ -162,13 +163,13 @@ func (e Explainer) Explain(err error) *control.Error {
 	case errors.As(err, &version):
 		return e.protocolMismatch(version)
 	case errors.As(err, &outside):
-		return e.failure(control.CodePeerRemoved, "from", e.There, "why", outside.Why)
+		return e.failure(problem.CodePeerRemoved, "from", e.There, "why", outside.Why)
 	case errors.As(err, &noTCP):
 		return fail.TCPBlocked(e.There, noTCP.Addr, noTCP.Why)
 	case errors.As(err, new(*stream.NoUDPError)):
 		return fail.UDPBlocked(e.There, "TCP")
 	case errors.As(err, &none):
-		return e.failure(control.CodeNoCommonSnapshot, "need", control.IEC.Size(none.Estimate))
+		return e.failure(problem.CodeNoCommonSnapshot, "need", quantity.IEC.Size(none.Estimate))
 	case errors.As(err, &full):
 		return StateFull(full)
 	case errors.Is(err, btrfs.ErrNotSubvolume):
@@ -186,38 +187,38 @@ func (e Explainer) Explain(err error) *control.Error {
 		}
 		return fail.ShareLost(e.Task.Share, e.Here, restorable)
 	case errors.Is(err, syscall.ENOSPC):
-		return e.failure(control.CodeNoSpace, "full", e.Task.PoolName)
+		return e.failure(problem.CodeNoSpace, "full", e.Task.PoolName)
 	case errors.Is(err, syscall.EDQUOT):
-		return e.failure(control.CodeQuotaExceeded, "full", e.Task.PoolName)
+		return e.failure(problem.CodeQuotaExceeded, "full", e.Task.PoolName)
 	case errors.As(err, &busy):
-		return e.failure(control.CodeShareInUse, "by", strings.Join(busy.By, ", "))
+		return e.failure(problem.CodeShareInUse, "by", strings.Join(busy.By, ", "))
 	case errors.As(err, &damaged):
 		return fail.FileUnreadable(e.Task.Share, damaged.Path, e.Task.LastCommitted)
 	case errors.As(err, &hooked):
 		return fail.HookFailed(hooked.Hook, hooked.Err, hooked.Said, hooked.Cure)
 	case errors.Is(err, syscall.ETXTBSY):
-		return e.failure(control.CodeSwapFile)
+		return e.failure(problem.CodeSwapFile)
 	case errors.Is(err, syscall.ENAMETOOLONG):
-		return e.failure(control.CodePathTooLong, "why", err)
+		return e.failure(problem.CodePathTooLong, "why", err)
 	case lostBy(err) != nil:
 		return fail.ConnectionLost(e.There, lostBy(err))
 	case errors.Is(err, errStopping):
-		return control.Errorf(control.CodeInterrupted, "%v.", err)
+		return problem.Errorf(problem.CodeInterrupted, "%v.", err)
 	case errors.Is(err, sendstream.ErrInvalid): // the kernel restarted the stream partway through
-		return control.Errorf(control.CodeInterrupted,
+		return problem.Errorf(problem.CodeInterrupted,
 			"the send was interrupted, possibly by a system suspend; the next run resumes it.")
 	case errors.Is(err, ErrRemoved), errors.Is(err, certs.ErrNotMember):
 		return fail.PeerRemoved(e.There)
 	case errors.As(err, new(*PausedError)), errors.Is(err, transfer.ErrBehind):
-		return control.Errorf(control.CodeRunPaused, "%v.", err)
+		return problem.Errorf(problem.CodeRunPaused, "%v.", err)
 	case errors.Is(err, ErrCancelled):
-		return control.Errorf(control.CodeRunCancelled, "%v.", err)
+		return problem.Errorf(problem.CodeRunCancelled, "%v.", err)
 	}
-	return control.AsError(err)
+	return problem.AsError(err)
 }
 
 // protocolMismatch names the appliance that needs an upgrade.
-func (e Explainer) protocolMismatch(err *wire.ProtocolError) *control.Error {
+func (e Explainer) protocolMismatch(err *wire.ProtocolError) *problem.Error {
 	if err.Theirs == (wire.Range{}) {
 		return fail.UnknownProtocol(e.There, err.Ours.Max)
 	}
@@ -231,7 +232,7 @@ func (e Explainer) protocolMismatch(err *wire.ProtocolError) *control.Error {
 // Refusal explains a refusal by the target. from is the target's name when called on the source,
 // and empty on the target. Only known arguments are copied from the refusal, so that a peer cannot
 // inject a command into the hints.
-func (e Explainer) Refusal(refusal *wire.Refusal, from string) *control.Error {
+func (e Explainer) Refusal(refusal *wire.Refusal, from string) *problem.Error {
 	args := []any{"from", from, "why", strings.TrimSuffix(refusal.Text, ".")}
 	for _, figure := range []string{"free", "need", "reserve", "used", "enough", "pools", "replicas", "own", "crowded", "before", "frees"} {
 		args = append(args, figure, refusal.Args[figure])
@@ -261,8 +262,8 @@ func TriedOf(gone *stream.UnreachableError) string {
 }
 
 // StateFull returns the user-facing error for a full state directory.
-func StateFull(full *state.FullError) *control.Error {
-	return fail.StateFull(full.Dir, control.Size(full.FreeBytes))
+func StateFull(full *state.FullError) *problem.Error {
+	return fail.StateFull(full.Dir, quantity.Size(full.FreeBytes))
 }
 
 // lostBy returns the connection error that err wraps, or nil if there is none.
@@ -316,11 +317,11 @@ func RefusalOf(ctx context.Context, err error) *wire.Refusal {
 }
 
 // ToldOf explains why a run did not succeed. The result is empty if the run has no error code.
-func ToldOf(rec state.Run) *control.Error {
+func ToldOf(rec state.Run) *problem.Error {
 	if rec.Code == "" {
-		return new(control.Error)
+		return new(problem.Error)
 	}
-	explained := control.Explain(rec.Code, rec.Args)
+	explained := problem.Explain(rec.Code, rec.Args)
 	if rec.Message != "" && len(rec.Args) == 0 { // release 999400e stored the finished text
 		explained.Msg, explained.Facts, explained.Hints = rec.Message, nil, rec.Hints
 	}

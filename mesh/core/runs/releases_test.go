@@ -4,18 +4,18 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
 
 func TestToldOf_StoredMessage(t *testing.T) {
-	run := state.Run{Code: control.CodeNotGranted, Message: "nas-b refused.", Hints: []string{"btrmesh pool allow"}}
+	run := state.Run{Code: problem.CodeNotGranted, Message: "nas-b refused.", Hints: []string{"btrmesh pool allow"}}
 	if got := ToldOf(run); got.Code != run.Code || got.Msg != run.Message || !slices.Equal(got.Hints, run.Hints) {
 		t.Errorf("ToldOf = %#v, want the stored message and hints", got)
 	}
 
-	later := control.Errorf(control.CodeInterrupted, "the daemon stopped.")
+	later := problem.Errorf(problem.CodeInterrupted, "the daemon stopped.")
 	run.Code, run.Args = later.Code, later.Args
 	if got := ToldOf(run); got.Msg != later.Msg {
 		t.Errorf("ToldOf = %q, want the later failure %q", got.Msg, later.Msg)
@@ -30,7 +30,7 @@ func TestExplain_ProtocolMismatch(t *testing.T) {
 	} {
 		err := &wire.ProtocolError{Ours: wire.Range{Min: 3, Max: 3}, Theirs: theirs}
 		got := Explainer{Here: "nas-a", There: "nas-b"}.Explain(err)
-		if got.Code != control.CodeProtocolMismatch || got.Msg != want {
+		if got.Code != problem.CodeProtocolMismatch || got.Msg != want {
 			t.Errorf("%v: %s %q, want %q", theirs, got.Code, got.Msg, want)
 		}
 	}

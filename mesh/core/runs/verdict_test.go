@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -123,65 +123,65 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		hint       string
 	}{
 		"not granted": {
-			refusal(wire.NotGranted), control.CodeNotGranted, "nas-b does not let nas-a write into pool backup.",
+			refusal(wire.NotGranted), problem.CodeNotGranted, "nas-b does not let nas-a write into pool backup.",
 			"on nas-b: sudo btrmesh pool allow backup nas-a",
 		},
 		"no such pool": {
-			refusal(wire.PoolNotFound, "pools", "tank, 1 GiB free"), control.CodePoolNotFound,
+			refusal(wire.PoolNotFound, "pools", "tank, 1 GiB free"), problem.CodePoolNotFound,
 			`nas-b has no pool "backup".`, "btrmesh pool list --on nas-b",
 		},
 		"service off": {
-			refusal(wire.ServiceOff), control.CodeServiceOff, "the replication service is off on nas-b.",
+			refusal(wire.ServiceOff), problem.CodeServiceOff, "the replication service is off on nas-b.",
 			"on nas-b: sudo btrmesh service on",
 		},
 		"no space": {
-			refusal(wire.NoSpace, "free", "1.0 MiB", "need", "2.0 MiB", "reserve", "5%"), control.CodeNoSpace,
+			refusal(wire.NoSpace, "free", "1.0 MiB", "need", "2.0 MiB", "reserve", "5%"), problem.CodeNoSpace,
 			"nas-b:backup has 1.0 MiB free, the run needs ~2.0 MiB and the reserve is 5%. Nothing was sent.", "",
 		},
-		"it filled up": {refusal(wire.NoSpace), control.CodeNoSpace, "nas-b:backup: it says no.", ""},
+		"it filled up": {refusal(wire.NoSpace), problem.CodeNoSpace, "nas-b:backup: it says no.", ""},
 		"quota": {
 			fmt.Errorf("offer photos: %w", pools.Room{Quota: 2 << 20, Used: 1 << 20}.Refuse(3<<20)),
-			control.CodeQuotaExceeded,
+			problem.CodeQuotaExceeded,
 			"nas-a has used 1.00 of 2.0 MiB granted in nas-b:backup; this run needs ~3.0 MiB.",
 			"on nas-b: sudo btrmesh pool allow backup nas-a --quota 1G",
 		},
 		"changed by hand": {
-			refusal(wire.ReplicaModified), control.CodeReplicaModified,
+			refusal(wire.ReplicaModified), problem.CodeReplicaModified,
 			"photos@nas-a on nas-b was made writable by hand; it was left untouched.", "",
 		},
 		"removed": {
-			refusal(wire.NotMember), control.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.",
+			refusal(wire.NotMember), problem.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.",
 			"on nas-b: sudo btrmesh appliance keep nas-a",
 		},
 		"removed, by TLS": {
-			&stream.RemovedError{}, control.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.",
+			&stream.RemovedError{}, problem.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.",
 			"on nas-b: sudo btrmesh appliance keep nas-a",
 		},
 		"busy":         {refusal(wire.Busy), "busy", "nas-b: it says no.", ""},
 		"unknown code": {refusal("of_later"), "of_later", "nas-b: it says no.", ""},
 		"unreachable": {
 			&stream.UnreachableError{Tried: []stream.Attempt{{Addr: "10.0.0.2:7945", Why: "refused"}}},
-			control.CodePeerUnreachable, "nas-b did not answer at 10.0.0.2:7945 (refused).", "",
+			problem.CodePeerUnreachable, "nas-b did not answer at 10.0.0.2:7945 (refused).", "",
 		},
-		"no address": {&stream.UnreachableError{}, control.CodePeerUnreachable, "nas-b has no known address.", ""},
+		"no address": {&stream.UnreachableError{}, problem.CodePeerUnreachable, "nas-b has no known address.", ""},
 		"tcp alone": {
 			fmt.Errorf("begin photos: %w", &stream.NoTCPError{Addr: "10.0.0.2:7945", Why: "refused"}),
-			control.CodePeerUnreachable,
+			problem.CodePeerUnreachable,
 			"nas-b does not answer over TCP at 10.0.0.2:7945 (refused), and its lanes are set to tcp.",
 			"sudo btrmesh appliance lanes nas-b auto",
 		},
 		"quic alone": {
-			fmt.Errorf("begin photos: %w", &stream.NoUDPError{}), control.CodePeerUnreachable,
+			fmt.Errorf("begin photos: %w", &stream.NoUDPError{}), problem.CodePeerUnreachable,
 			"nas-b does not answer over UDP, only over TCP, and its lanes are set to quic.",
 			"sudo btrmesh appliance lanes nas-b auto",
 		},
 		"other protocol": {
 			&wire.ProtocolError{Ours: wire.Range{Min: 1, Max: 1}, Theirs: wire.Range{Min: 2, Max: 3}},
-			control.CodeProtocolMismatch, "nas-b speaks protocol 3, this daemon needs 1: upgrade btrmesh on nas-a.",
+			problem.CodeProtocolMismatch, "nas-b speaks protocol 3, this daemon needs 1: upgrade btrmesh on nas-a.",
 			"",
 		},
 		"no common": {
-			&NoCommonError{Estimate: 1 << 20}, control.CodeNoCommonSnapshot,
+			&NoCommonError{Estimate: 1 << 20}, problem.CodeNoCommonSnapshot,
 			"photos-nas-b has no snapshot in common with nas-b any more; a full send of ~1.0 MiB is needed.",
 			"sudo btrmesh task run photos-nas-b --full",
 		},
@@ -190,33 +190,33 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 				View: pools.View{
 					Place: pools.Place{Name: "tank", Path: "/mnt2/tank"},
 				}.Absent("there is no directory /mnt2/tank", "sudo mount DEVICE /mnt2/tank"),
-			}, control.CodePoolAbsent, "pool tank is not mounted: there is no directory /mnt2/tank.", "sudo mount DEVICE /mnt2/tank",
+			}, problem.CodePoolAbsent, "pool tank is not mounted: there is no directory /mnt2/tank.", "sudo mount DEVICE /mnt2/tank",
 		},
 		"share gone": {
-			&ShareGoneError{Share: "photos", Err: syscall.ENOENT}, control.CodeShareNotFound,
+			&ShareGoneError{Share: "photos", Err: syscall.ENOENT}, problem.CodeShareNotFound,
 			`no share "photos" on nas-a.`, "sudo btrmesh task restore photos-nas-b --as photos",
 		},
 		"a directory": {
-			&ShareGoneError{Share: "photos", Err: btrfs.ErrNotSubvolume}, control.CodeNotASubvolume,
+			&ShareGoneError{Share: "photos", Err: btrfs.ErrNotSubvolume}, problem.CodeNotASubvolume,
 			"tank/photos is a directory, not a btrfs subvolume, so it cannot be snapshotted.", "",
 		},
 		"a namesake": {
-			&ShareGoneError{Share: "photos", Err: ErrNamesake}, control.CodeShareNotFound,
+			&ShareGoneError{Share: "photos", Err: ErrNamesake}, problem.CodeShareNotFound,
 			"the share photos is gone; a different subvolume now has its name.", "btrmesh share list",
 		},
-		"another ENOENT": {syscall.ENOENT, control.CodeInternal, "no such file or directory.", ""},
+		"another ENOENT": {syscall.ENOENT, problem.CodeInternal, "no such file or directory.", ""},
 		"swap file": {
 			syscall.ETXTBSY, "swap_file", "photos holds an active swap file, so it cannot be snapshotted.",
 			"sudo swapoff FILE",
 		},
 		"connection lost":  {fmt.Errorf("send: %w", stream.ErrLost), "connection_lost", "nas-b: connection lost.", ""},
-		"cancelled":        {ErrCancelled, control.CodeRunCancelled, "cancelled.", ""},
-		"the daemon stops": {errStopping, control.CodeInterrupted, "the daemon is stopping.", ""},
+		"cancelled":        {ErrCancelled, problem.CodeRunCancelled, "cancelled.", ""},
+		"the daemon stops": {errStopping, problem.CodeInterrupted, "the daemon is stopping.", ""},
 		"it was asleep": {
-			fmt.Errorf("send: %w", sendstream.ErrInvalid), control.CodeInterrupted,
+			fmt.Errorf("send: %w", sendstream.ErrInvalid), problem.CodeInterrupted,
 			"the send was interrupted, possibly by a system suspend; the next run resumes it.", "",
 		},
-		"anything else": {errors.New("odd"), control.CodeInternal, "odd.", ""},
+		"anything else": {errors.New("odd"), problem.CodeInternal, "odd.", ""},
 	} {
 		got := e.Explain(c.err)
 		if got.Code != c.code || got.Msg != c.text {

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state/task"
@@ -35,7 +35,7 @@ func CheckLocalOnly(settings task.Settings) error {
 	unused := task.Settings{KeepTarget: Defaults(false).KeepTarget} // every stored task has a valid KeepTarget
 	for _, s := range Changed(unused, settings) {
 		if !s.Local {
-			return control.Usage("a local-only task has only a schedule and --keep-source.")
+			return problem.Usage("a local-only task has only a schedule and --keep-source.")
 		}
 	}
 	return nil
@@ -54,7 +54,7 @@ func checkSchedule(s *task.Settings) error {
 	if s.Schedule != "" {
 		calendar, err := plan.ParseCalendar(s.Schedule)
 		if err != nil {
-			return control.Usage("cannot read the schedule %.80q: %v.", s.Schedule, err)
+			return problem.Usage("cannot read the schedule %.80q: %v.", s.Schedule, err)
 		}
 		s.Schedule = parse.Normalize(s.Schedule)
 		s.EverySeconds = int64(calendar.LongestGap() / time.Second)
@@ -63,7 +63,7 @@ func checkSchedule(s *task.Settings) error {
 	case s.EverySeconds < task.MinEverySeconds:
 		return fail.IntervalTooShort(s.EverySeconds)
 	case s.EverySeconds > MaxEverySeconds:
-		return control.Usage("the interval is %s; the maximum is %s (one year).",
+		return problem.Usage("the interval is %s; the maximum is %s (one year).",
 			input.SecondsText(s.EverySeconds), input.SecondsText(MaxEverySeconds))
 	}
 	return nil
@@ -74,7 +74,7 @@ func checkKeepSource(s *task.Settings) error {
 	if s.KeepSourcePolicy != "" {
 		keep, err := plan.ParseKeep(s.KeepSourcePolicy)
 		if err != nil {
-			return control.Usage("%v.", err)
+			return problem.Usage("%v.", err)
 		}
 		s.KeepSource = int64(max(keep.Last, 1))
 		s.KeepSourcePolicy = keep.String()
@@ -83,7 +83,7 @@ func checkKeepSource(s *task.Settings) error {
 		}
 	}
 	if s.KeepSource < 1 || s.KeepSource > maxKeepSource {
-		return control.Usage("--keep-source must be between 1 and %d.", maxKeepSource)
+		return problem.Usage("--keep-source must be between 1 and %d.", maxKeepSource)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func checkKeepSource(s *task.Settings) error {
 func checkKeepTarget(s *task.Settings) error {
 	keep, err := plan.ParseKeep(s.KeepTarget)
 	if err != nil {
-		return control.Usage("%v.", err)
+		return problem.Usage("%v.", err)
 	}
 	s.KeepTarget = keep.String()
 	return nil
@@ -101,7 +101,7 @@ func checkLimit(s *task.Settings) error { return CheckRate("--bwlimit", s.LimitB
 
 func checkWindow(s *task.Settings) error {
 	if s.Window == "" && s.OutsideBytesPerSecond != 0 {
-		return control.Errorf(control.CodeBadWindow, "a rate limit outside the window requires a window.")
+		return problem.Errorf(problem.CodeBadWindow, "a rate limit outside the window requires a window.")
 	}
 	if s.Window == "" {
 		return nil
@@ -117,14 +117,14 @@ func checkWindow(s *task.Settings) error {
 func checkVerify(s *task.Settings) error {
 	inRange := s.VerifyEverySeconds >= task.MinVerifySeconds && s.VerifyEverySeconds <= MaxEverySeconds
 	if s.VerifyEverySeconds != 0 && !inRange {
-		return control.Usage("--verify-every must be between 1h and 366d, or off.")
+		return problem.Usage("--verify-every must be between 1h and 366d, or off.")
 	}
 	return nil
 }
 
 func checkDelta(s *task.Settings) error {
 	if !s.Delta.OrDefault().Valid() {
-		return control.Usage("--delta must be auto or off.")
+		return problem.Usage("--delta must be auto or off.")
 	}
 	return nil
 }
@@ -132,10 +132,10 @@ func checkDelta(s *task.Settings) error {
 func checkAway(s *task.Settings) error {
 	inRange := s.AwaySeconds >= task.MinAwaySeconds && s.AwaySeconds <= MaxEverySeconds
 	if s.AwaySeconds != 0 && !inRange {
-		return control.Usage("--away must be between 1h and 366d, or off.")
+		return problem.Usage("--away must be between 1h and 366d, or off.")
 	}
 	if s.AwayMode != "" && s.AwayMode != task.AwayWarn {
-		return control.Usage("the mode of --away must be warn, or empty.")
+		return problem.Usage("the mode of --away must be warn, or empty.")
 	}
 	if !s.MayBeAway() { // a missing disk then always causes a warning
 		s.AwayMode = ""
@@ -150,7 +150,7 @@ func checkWhenFull(s *task.Settings) error {
 		s.WhenFull = ""
 	case task.Thin:
 	default:
-		return control.Usage("--when-full must be stop or thin.")
+		return problem.Usage("--when-full must be stop or thin.")
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func checkWhenFull(s *task.Settings) error {
 func checkKeepAtLeast(s *task.Settings) error {
 	minimum, err := plan.ParseMinimum(s.MinimumHistory())
 	if err != nil {
-		return control.Usage("--keep-at-least: %v.", err)
+		return problem.Usage("--keep-at-least: %v.", err)
 	}
 	standard, err := plan.ParseMinimum(task.DefaultKeepAtLeast)
 	if err != nil {

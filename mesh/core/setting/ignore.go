@@ -7,7 +7,8 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/input"
 	"btrmesh/state/task"
 )
@@ -35,13 +36,13 @@ func readIgnore(p *task.Patch, _, text string) error {
 func checkIgnore(s *task.Settings) error {
 	patterns, err := ignore.Parse(s.Ignore)
 	if err != nil {
-		return control.Usage("cannot ignore these files: %v.", err)
+		return problem.Usage("cannot ignore these files: %v.", err)
 	}
 	s.Ignore = string(patterns)
 	return nil
 }
 
-func showIgnore(s task.Settings, _ control.Units) string {
+func showIgnore(s task.Settings, _ quantity.Units) string {
 	if patterns := s.Filter().Patterns; patterns.IsLong() {
 		return ignore.Filter{Patterns: patterns}.String()
 	}
@@ -62,7 +63,7 @@ func CheckPlace(s task.Settings, pool string) error {
 	if !s.IgnoresFiles() || model.IsVault(pool) {
 		return nil
 	}
-	return control.Usage("only vaults can ignore files; a copy in a pool is always exact.").
+	return problem.Usage("only vaults can ignore files; a copy in a pool is always exact.").
 		Fact("a policy that ignores files must name only vaults with --to").
 		Hint("to keep a folder out of a pool, make it a subvolume: sudo btrmesh share convert PATH").
 		Hint("then exclude that: sudo btrmesh protect --exclude SHARE/FOLDER")

@@ -4,14 +4,14 @@ import (
 	"strings"
 
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/input"
 	"btrmesh/state/task"
 )
 
 func checkUnscheduled(p *task.Patch) error {
 	if p.EverySeconds != nil || p.Schedule != nil {
-		return control.Usage("give only one of an interval, a time of day and a schedule.")
+		return problem.Usage("give only one of an interval, a time of day and a schedule.")
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func readVerifyEvery(p *task.Patch, field, text string) error {
 func readDelta(p *task.Patch, field, text string) error {
 	mode := task.DeltaMode(parse.Normalize(text))
 	if !mode.Valid() {
-		return control.Usage("%s must be auto or off.", field)
+		return problem.Usage("%s must be auto or off.", field)
 	}
 	p.Delta = &mode
 	return nil
@@ -121,7 +121,7 @@ func readAway(p *task.Patch, field, text string) error {
 func readWhenFull(p *task.Patch, field, text string) error {
 	s := task.Settings{WhenFull: task.WhenFull(parse.Normalize(text))}
 	if s.WhenFull == "" || checkWhenFull(&s) != nil {
-		return control.Usage("%s must be stop or thin.", field)
+		return problem.Usage("%s must be stop or thin.", field)
 	}
 	p.WhenFull = &s.WhenFull
 	return nil

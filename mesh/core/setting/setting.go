@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 )
 
@@ -41,9 +41,9 @@ type Setting struct {
 	Local  bool    // it also applies to a task without a target
 	Inputs []Input // alternative ways to give it
 
-	fields []string                                  // of task.Settings
-	check  func(*task.Settings) error                // validates and normalises
-	show   func(task.Settings, control.Units) string // nil: Exact
+	fields []string                                   // of task.Settings
+	check  func(*task.Settings) error                 // validates and normalises
+	show   func(task.Settings, quantity.Units) string // nil: Exact
 
 	// The defaults of its fields, for a task with and without a target.
 	standard, localStandard task.Settings
@@ -91,7 +91,7 @@ func Inputs() []Input {
 }
 
 // Show formats the setting for reading. It may round, so never compare its results to detect a change.
-func (s Setting) Show(of task.Settings, units control.Units) string {
+func (s Setting) Show(of task.Settings, units quantity.Units) string {
 	if s.show == nil {
 		return s.Exact(of)
 	}
@@ -99,7 +99,7 @@ func (s Setting) Show(of task.Settings, units control.Units) string {
 }
 
 // Change formats two values of the setting as "old → new". It does not round if that would hide the change.
-func (s Setting) Change(before, after task.Settings, units control.Units) string {
+func (s Setting) Change(before, after task.Settings, units quantity.Units) string {
 	if s.Show(before, units) == s.Show(after, units) {
 		return s.Exact(before) + " → " + s.Exact(after)
 	}

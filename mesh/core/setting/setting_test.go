@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state/task"
 )
@@ -103,7 +103,7 @@ func TestInputs_ReadTheirOwnTextExactly(t *testing.T) {
 			schedule = "every"
 		}
 		for i, name := range []string{schedule, "keep-source", "keep-target", "bwlimit", "window", "verify-every", "delta"} {
-			if _, err := read(name, All[i].Show(want, control.IEC)); err != nil {
+			if _, err := read(name, All[i].Show(want, quantity.IEC)); err != nil {
 				t.Fatal(err)
 			}
 		}

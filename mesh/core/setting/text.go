@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/input"
 	"btrmesh/state/task"
 )
@@ -52,15 +52,15 @@ func windowText(s task.Settings) string {
 	return cmp.Or(s.Window, "off")
 }
 
-func showSchedule(s task.Settings, _ control.Units) string {
+func showSchedule(s task.Settings, _ quantity.Units) string {
 	return strings.TrimPrefix(Schedule(s), "every ")
 }
 
-func showLimit(s task.Settings, units control.Units) string {
+func showLimit(s task.Settings, units quantity.Units) string {
 	return units.Limit(s.LimitBytesPerSecond)
 }
 
-func showWindow(s task.Settings, units control.Units) string {
+func showWindow(s task.Settings, units quantity.Units) string {
 	window := cmp.Or(s.Window, "any time")
 	if s.OutsideBytesPerSecond > 0 {
 		window += ", outside at " + units.Limit(s.OutsideBytesPerSecond)
@@ -68,14 +68,14 @@ func showWindow(s task.Settings, units control.Units) string {
 	return window
 }
 
-func showVerify(s task.Settings, _ control.Units) string {
+func showVerify(s task.Settings, _ quantity.Units) string {
 	if s.VerifyEverySeconds == 0 {
 		return "never"
 	}
 	return "every " + input.SecondsText(s.VerifyEverySeconds)
 }
 
-func showAway(s task.Settings, _ control.Units) string {
+func showAway(s task.Settings, _ quantity.Units) string {
 	if !s.MayBeAway() {
 		return "never"
 	}

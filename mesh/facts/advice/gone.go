@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"

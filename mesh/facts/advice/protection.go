@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/health"

@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // protections are the reasons to keep the snapshots of one pool regardless of any policy. The zero value
@@ -139,7 +139,7 @@ func Explain(subject string, err error) error {
 		remedy = "acknowledge"
 	default:
 	}
-	e := control.Errorf(control.CodeSnapshotProtected, "snapshot %s of %s is %s.", refusal.Snapshot, subject, why).
+	e := problem.Errorf(problem.CodeSnapshotProtected, "snapshot %s of %s is %s.", refusal.Snapshot, subject, why).
 		Hint(shell.Command("btrmesh snapshot list %s", subject))
 	if remedy != "" {
 		e = e.Hint(shell.Command("sudo btrmesh snapshot %s %s %s", remedy, subject, refusal.Snapshot))

@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -139,7 +139,7 @@ func TestRefusal_NamesTheSelectedSnapshotAndItsRemedy(t *testing.T) {
 	f.send("2")
 	removal, err := f.PlanReplicaRemoval(t.Context(), f.replica(), func(e Entry) bool { return e.Local == pinned.UUID })
 	f.check(err)
-	hints := control.AsError(Explain("photos@nas-a", removal.Refusal())).Hints
+	hints := problem.AsError(Explain("photos@nas-a", removal.Refusal())).Hints
 	if !slices.Contains(hints, "sudo btrmesh snapshot unpin photos@nas-a "+pinned.Dir) {
 		t.Errorf("the hints are %q", hints)
 	}

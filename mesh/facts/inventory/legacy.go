@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/lifecycle"
@@ -99,5 +100,5 @@ func before(now time.Time, lag *float64) time.Time {
 	if lag == nil {
 		return time.Time{}
 	}
-	return now.Add(-control.Seconds(*lag))
+	return now.Add(-quantity.Seconds(*lag))
 }

@@ -8,9 +8,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/contact"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
@@ -201,5 +201,5 @@ func (svc *Service) failure(t state.Task) (reason string, targetOff bool) {
 	if contact.WasLost(last) && !isRefused {
 		return "", false
 	}
-	return runs.ReasonOf(last), last.Code == control.CodeServiceOff
+	return runs.ReasonOf(last), last.Code == problem.CodeServiceOff
 }

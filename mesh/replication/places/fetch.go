@@ -10,10 +10,10 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -89,7 +89,7 @@ func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.R
 		return wire.Returned{}, fmt.Errorf("read the answer about %s: %w", order.Name, err)
 	}
 	if !order.Origin.IsZero() && coming.Snapshot != order.Origin { // an older release selects by name
-		other := control.Errorf(control.CodeSnapshotNotFound, "%s has another snapshot called %s.",
+		other := problem.Errorf(problem.CodeSnapshotNotFound, "%s has another snapshot called %s.",
 			svc.Peers.NameOf(from.ID.Holder), order.Name)
 		return wire.Returned{}, errors.Join(other, ErrNoSnapshot)
 	}
@@ -148,14 +148,14 @@ func (svc *Service) checkSender(ctx context.Context, holder certs.ID, task strin
 		if t.Name != task || t.Failure == "" {
 			continue
 		}
-		failed := control.Errorf(control.CodeRunFailed, "%s cannot send the snapshot: %s.", name, t.Failure).Hint(hint)
+		failed := problem.Errorf(problem.CodeRunFailed, "%s cannot send the snapshot: %s.", name, t.Failure).Hint(hint)
 		if strings.Contains(t.Failure, unreadableFile) {
 			return errors.Join(failed, ErrUnreadable)
 		}
 		return failed
 	}
 	if silence > maxSilence {
-		return control.Errorf(control.CodeRunFailed, "%s has sent nothing for %dm.", name, int(maxSilence.Minutes())).Hint(hint)
+		return problem.Errorf(problem.CodeRunFailed, "%s has sent nothing for %dm.", name, int(maxSilence.Minutes())).Hint(hint)
 	}
 	return nil
 }

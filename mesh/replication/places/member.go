@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
@@ -25,7 +26,7 @@ type member struct {
 
 // gapOf returns a listing that has nothing but a gap for a failed request.
 func gapOf[T any](m member, pool string, err error) model.Listing[T] {
-	explained := control.AsError(m.Contact.Explainer(m.peer.ID, state.Task{}).Explain(err))
+	explained := problem.AsError(m.Contact.Explainer(m.peer.ID, state.Task{}).Explain(err))
 	return model.Listing[T]{Gaps: []model.Gap{{Appliance: m.peer.Name, Pool: pool, Reason: strings.TrimSuffix(explained.Msg, ".")}}}
 }
 

@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/thinning"
@@ -64,7 +65,7 @@ type Selector struct {
 type Page[T any] struct {
 	Items  []T               `json:"items"`
 	More   bool              `json:"more,omitempty"`
-	Silent []control.Silence `json:"silent,omitempty"` // pools that could not be read
+	Silent []problem.Silence `json:"silent,omitempty"` // pools that could not be read
 	// Stamp changes when the positions of the items do. It is empty if the holder does not track that.
 	Stamp string `json:"stamp,omitempty"`
 }
@@ -167,7 +168,7 @@ func readPage[T any](ctx context.Context, c *contact.Service, peer certs.ID, req
 }
 
 // Answer returns the page of a list that a request asks for. list must be a slice.
-func Answer(req Request, list any, unread []control.Silence) (wire.Answer, error) {
+func Answer(req Request, list any, unread []problem.Silence) (wire.Answer, error) {
 	items := reflect.ValueOf(list)
 	if items.Kind() != reflect.Slice {
 		return wire.Answer{}, fmt.Errorf("encode %s: %T is not a list", req.Section, list)

@@ -13,9 +13,9 @@ import (
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
@@ -150,17 +150,17 @@ func (svc *Service) baseFor(
 }
 
 func explainDownload(v *vaultpool.Vault, order Order, err error) error {
-	failed := control.Errorf(control.CodeRunFailed, "snapshot %s cannot be restored from vault %s: %s.",
+	failed := problem.Errorf(problem.CodeRunFailed, "snapshot %s cannot be restored from vault %s: %s.",
 		order.Name, v.Name(), err)
 	switch {
 	case errors.Is(err, vaultpool.ErrNoSnapshot):
 		return errors.Join(failed, ErrNoSnapshot)
 	case errors.Is(err, sendstream.ErrTooMuch), errors.Is(err, syscall.ENOSPC):
-		return control.Errorf(control.CodeRunFailed, "pool %s has no room for snapshot %s of %s.",
+		return problem.Errorf(problem.CodeRunFailed, "pool %s has no room for snapshot %s of %s.",
 			order.Into.Name, order.Name, order.Replica.ShareName()).Hint("btrmesh space")
 	case vaultpool.IsDamage(err):
 		return errors.Join(failed, ErrUnreadable)
-	case errors.As(err, new(*control.Error)), errors.Is(err, context.Canceled):
+	case errors.As(err, new(*problem.Error)), errors.Is(err, context.Canceled):
 		return fmt.Errorf("restore %s: %w", order.Name, err)
 	}
 	return failed

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/pools"
@@ -107,7 +107,7 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 	switch {
 	case space.Free < floor:
 		problem = fmt.Sprintf("pool %s has less than %s free, so unsent snapshots are deleted and no new ones are taken",
-			pool.Name, control.Size(floor))
+			pool.Name, quantity.Size(floor))
 	case job.snapshot:
 		problem = ""
 		_, err := svc.captureInRound(ctx, pool, t, job)

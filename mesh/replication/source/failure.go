@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
-	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 
@@ -15,9 +15,9 @@ import (
 // standingFailure returns the number of the run whose failure stands after rec has failed. before is that number so far.
 func standingFailure(before uint64, rec state.Run, wasAccepted bool) uint64 {
 	switch rec.Code {
-	case control.CodeShareNotFound, control.CodeReplicaPromoted, control.CodeServiceOff, control.CodePoolNotFound:
+	case problem.CodeShareNotFound, problem.CodeReplicaPromoted, problem.CodeServiceOff, problem.CodePoolNotFound:
 		return before // the inventory reports these for as long as they last
-	case control.CodePoolAbsent:
+	case problem.CodePoolAbsent:
 		if before != 0 || !wasAccepted {
 			return before
 		}
@@ -38,7 +38,7 @@ func (s *sending) endRefusal(tx *state.Tx) error {
 		return fmt.Errorf("read run %d: %w", s.task.FailedRun, err)
 	}
 	switch failed.Code {
-	case control.CodeNotGranted, control.CodeNoCommonSnapshot, control.CodeReplicaModified, control.CodeProtocolMismatch:
+	case problem.CodeNotGranted, problem.CodeNoCommonSnapshot, problem.CodeReplicaModified, problem.CodeProtocolMismatch:
 		return s.change(tx, func(t *state.Task) { t.FailedRun = 0 })
 	default:
 		return nil

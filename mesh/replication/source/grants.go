@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
-	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -44,7 +44,7 @@ func (svc *Service) newlyGranted(tx *state.Tx, peer certs.ID, pools []wire.PoolI
 		if err != nil {
 			return nil, fmt.Errorf("read the last run of %s: %w", t.Name, err)
 		}
-		if last.Code == control.CodeNotGranted {
+		if last.Code == problem.CodeNotGranted {
 			names = append(names, t.Name)
 		}
 	}

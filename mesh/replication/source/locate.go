@@ -10,11 +10,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
@@ -115,7 +115,7 @@ func (s *sending) locateReplica(ctx context.Context) error {
 	}
 	newest := entries[len(entries)-1]
 	if !newest.IsIntact() && !s.isRestore() { // its next holder would take it for an intact copy
-		return control.Errorf(control.CodeReplicaDamaged, "%s is damaged, so it is not relayed.", s.task.Share).
+		return problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged, so it is not relayed.", s.task.Share).
 			Hint(shell.Command("sudo btrmesh replica repair %s", s.task.Share))
 	}
 	s.received = newest

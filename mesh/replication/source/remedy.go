@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/replication/thinning"
@@ -27,13 +27,13 @@ const remedyTimeout = time.Minute
 // remedy is what a full place has said about a refused run. The zero value means that nothing is known.
 type remedy struct {
 	thinning.Forecast
-	thinner fail.Thinner // zero unless turning thinning on is worth considering
+	thinner Thinner // zero unless turning thinning on is worth considering
 
 	isAlarmOpen bool // so that thinning is not considered
 }
 
 // lacksRoom reports whether a run failed because its place is full.
-func lacksRoom(failure *control.Error) bool {
+func lacksRoom(failure *problem.Error) bool {
 	isSourceFull := failure.Args["full"] != ""
 	return fail.IsLackOfRoom(failure.Code) && !isSourceFull
 }
@@ -68,7 +68,7 @@ func (s *sending) findRemedy(ctx context.Context, err error) (remedy, error) {
 
 // thinningOffer is an edit that makes the task of a run thin its place.
 type thinningOffer struct {
-	thinner fail.Thinner
+	thinner Thinner
 	task    state.Task   // after the edit
 	running []state.Task // likewise
 }
@@ -122,33 +122,33 @@ func QuestionFor(t state.Task, all []state.Task) thinning.Question {
 
 // withRemedy completes the failure of a run whose place is full. It offers thinning only if that makes room, and otherwise
 // says how much room the copies need.
-func (s *sending) withRemedy(failure *control.Error, err error) *control.Error {
+func (s *sending) withRemedy(failure *problem.Error, err error) *problem.Error {
 	if !lacksRoom(failure) || s.isRestore() {
 		return failure
 	}
 	isFirstCopy := s.task.LastCommitted == "" && len(s.have.Snapshots) == 0
 	if isFirstCopy {
-		failure = fail.FirstCopyTooLarge(failure, s.task.Share)
+		failure = FirstCopyTooLarge(failure, s.task.Share)
 	}
 	r := s.remedy
-	switch mayOffer := r.thinner != (fail.Thinner{}); {
+	switch mayOffer := r.thinner != (Thinner{}); {
 	case mayOffer && r.MakesRoom():
-		return fail.OfferThinning(failure, r.thinner, fail.Thinned{Snapshots: r.Snapshots, Shares: r.shares(), Until: r.Newest.In(s.svc.Zone())})
+		return OfferThinning(failure, r.thinner, Thinned{Snapshots: r.Snapshots, Shares: r.shares(), Until: r.Newest.In(s.svc.Zone())})
 	case mayOffer && !r.IsFull() && !isFirstCopy:
-		return fail.OfferMeasurement(failure, r.thinner)
+		return OfferMeasurement(failure, r.thinner)
 	case r.DiskBytes > 0:
-		failure = fail.NeedsLargerDisk(failure, r.Largest, r.DiskBytes)
+		failure = NeedsLargerDisk(failure, r.Largest, r.DiskBytes)
 	case r.MissingBytes > 0:
-		failure = fail.NeedsMoreRoom(failure, r.Largest, r.MissingBytes)
+		failure = NeedsMoreRoom(failure, r.Largest, r.MissingBytes)
 	}
 	if r.isAlarmOpen {
-		failure = fail.NoThinningDuringAlarm(failure)
+		failure = NoThinningDuringAlarm(failure)
 	}
 	var answered model.Unthinned
 	if no, ok := errors.AsType[*wire.Refusal](err); ok {
 		answered = model.Unthinned(no.Args[model.ArgUnthinned])
 	}
-	return fail.NotThinned(failure, cmp.Or(s.unthinned, answered))
+	return NotThinned(failure, cmp.Or(s.unthinned, answered))
 }
 
 // shares lists the shares that thinning shortens.

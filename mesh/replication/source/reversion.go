@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -17,7 +17,7 @@ import (
 // a snapshot of it then. Snapshots are taken, and reversions begin, only with the turn of the pool.
 
 // errReverting postpones a run.
-var errReverting = control.Errorf(control.CodeShareInUse, "the share is being restored in place.")
+var errReverting = problem.Errorf(problem.CodeShareInUse, "the share is being restored in place.")
 
 // checkNotReverting returns errReverting if one of the shares has an unfinished reversion.
 func (svc *Service) checkNotReverting(pool *pools.Pool, shares ...btrfs.Share) error {

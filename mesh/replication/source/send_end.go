@@ -12,8 +12,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/internal/jitter"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -172,8 +172,8 @@ func (s *sending) settle(open []state.Run) error {
 				return s.settled(tx, rec, ended)
 			}
 			if rec.Code == "" { // the target had not said why
-				code := map[state.RunState]string{state.Cancelled: control.CodeRunCancelled, state.Paused: control.CodeRunPaused}[next]
-				why := control.Errorf(cmp.Or(code, runs.CodeConnectionLost), "the run was interrupted before the target committed it.")
+				code := map[state.RunState]string{state.Cancelled: problem.CodeRunCancelled, state.Paused: problem.CodeRunPaused}[next]
+				why := problem.Errorf(cmp.Or(code, runs.CodeConnectionLost), "the run was interrupted before the target committed it.")
 				rec.Code, rec.Args = why.Code, why.Args
 			}
 			return nil

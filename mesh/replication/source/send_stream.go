@@ -8,8 +8,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/cluster/contact"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -91,7 +91,7 @@ func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 	if need > free && !s.out.AllSent() { // once all is sent, the target decides
 		s.run.Cancel(&wire.Refusal{
 			Code: wire.NoSpace,
-			Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", control.Size(free), control.Size(need)),
+			Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", quantity.Size(free), quantity.Size(need)),
 		})
 	}
 }

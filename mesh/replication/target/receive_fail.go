@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
@@ -59,7 +59,7 @@ func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 }
 
 // failure returns the error for the history, worded as the source words it.
-func (r *receiving) failure(rec state.Run, no *wire.Refusal) *control.Error {
+func (r *receiving) failure(rec state.Run, no *wire.Refusal) *problem.Error {
 	sourceTask := state.Task{Name: rec.Task, Share: rec.Share, TargetPool: rec.Pool}
 	e := runs.Explainer{Here: r.in.Peer().Short(), There: r.svc.Name(), Task: sourceTask}
 	if m, ok := r.svc.Members.Snapshot().Members[r.in.Peer()]; ok {

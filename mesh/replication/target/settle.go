@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
@@ -19,7 +19,7 @@ func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
 		if rec.Pool == pool.Name {
 			r := runs.New(svc.Store, svc.Log, rec, nil).WithClock(svc.Now)
 			err = errors.Join(err, svc.settleReceive(ctx, pool, r,
-				control.Errorf(control.CodeInterrupted, "the daemon was stopped in the middle of the run.")))
+				problem.Errorf(problem.CodeInterrupted, "the daemon was stopped in the middle of the run.")))
 		}
 	}
 	if err != nil {
@@ -29,7 +29,7 @@ func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
 
 // settleReceive closes one run: as done if its snapshot is in the replica, and otherwise as
 // failed with the reason why.
-func (svc *Service) settleReceive(ctx context.Context, pool *pools.Pool, r *runs.Run, why *control.Error) error {
+func (svc *Service) settleReceive(ctx context.Context, pool *pools.Pool, r *runs.Run, why *problem.Error) error {
 	rec := r.Record()
 	if pool.ReadOnly() { // after an aborted transaction, a visible snapshot may vanish at the next mount
 		return fmt.Errorf("run %d of %s stays open until pool %s can be written to", rec.Number, rec.Task, pool.Name)

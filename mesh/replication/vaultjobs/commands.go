@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/replication/vaultpool"
@@ -95,7 +95,7 @@ func (svc *Service) rescan(ctx context.Context) error {
 
 func (svc *Service) checkName(name string) error {
 	if svc.IsAppliance(name) {
-		return control.Errorf(control.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name)
+		return problem.Errorf(problem.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (svc *Service) checkUnused(tx *state.Tx, name string) error {
 	}
 	for _, p := range policies {
 		if slices.Contains(p.Targets, place) {
-			return control.Errorf(control.CodePoolInUse, "policy %s sends copies to vault %s. Edit or remove it first.", p.Name, name).
+			return problem.Errorf(problem.CodePoolInUse, "policy %s sends copies to vault %s. Edit or remove it first.", p.Name, name).
 				Hint(shell.Command("btrmesh policy show %s", p.Name)).Hint(step.ForgetVault(name).String())
 		}
 	}
@@ -183,7 +183,7 @@ func (svc *Service) checkUnused(tx *state.Tx, name string) error {
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}
-	refusal := control.Errorf(control.CodePoolInUse, "tasks still have vault %s as their target. Archive them first.", name)
+	refusal := problem.Errorf(problem.CodePoolInUse, "tasks still have vault %s as their target. Archive them first.", name)
 	for _, t := range tasks {
 		const maxHints = 5
 		isUser := t.Target == place.Appliance && t.TargetPool == place.Pool && t.Phase != task.Archived

@@ -11,11 +11,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
@@ -42,15 +42,15 @@ func (svc *Service) checkNewLocation(at vaultpool.Location) error {
 	}
 	for _, other := range svc.Vaults.All() {
 		if outer := other.State().Location; outer != at && nesting.Contains(string(outer), dir) {
-			return control.Errorf(control.CodeBadDestination, "%s is inside vault %s. Choose a directory beside it.", dir, other.Name())
+			return problem.Errorf(problem.CodeBadDestination, "%s is inside vault %s. Choose a directory beside it.", dir, other.Name())
 		}
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return control.Errorf(control.CodeBadDestination, "%v.", err)
+		return problem.Errorf(problem.CodeBadDestination, "%v.", err)
 	}
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !isHarmless(dir, e) }) {
-		return control.Errorf(control.CodeBadDestination, "%s is not empty, and holds no vault. Choose a new or empty directory.", dir)
+		return problem.Errorf(problem.CodeBadDestination, "%s is not empty, and holds no vault. Choose a new or empty directory.", dir)
 	}
 	return nil
 }
@@ -60,18 +60,18 @@ func (svc *Service) admit(dir string) (string, error) {
 	existing := existingAncestor(dir)
 	resolved, err := filepath.EvalSymlinks(existing)
 	if err != nil {
-		return "", control.Errorf(control.CodeBadDestination, "%v.", err)
+		return "", problem.Errorf(problem.CodeBadDestination, "%v.", err)
 	}
 	resolved = filepath.Join(resolved, strings.TrimPrefix(dir, existing))
 	if err := svc.checkMounted(resolved); err != nil {
 		return "", err
 	}
 	if backend.IsInMemory(existing) {
-		return "", control.Errorf(control.CodeBadDestination, "%s is in memory, so a restart would erase a vault there.", dir).
+		return "", problem.Errorf(problem.CodeBadDestination, "%s is in memory, so a restart would erase a vault there.", dir).
 			Fact("mount a disk, and name a directory on it")
 	}
 	if _, isOnPool := svc.poolUnder(vaultpool.Location(resolved)); isOnPool && slices.Contains(strings.Split(resolved, "/"), btrfs.DirName) {
-		return "", control.Errorf(control.CodeBadDestination, "%s is reserved for snapshots and replicas. Choose another directory.", btrfs.DirName)
+		return "", problem.Errorf(problem.CodeBadDestination, "%s is reserved for snapshots and replicas. Choose another directory.", btrfs.DirName)
 	}
 	return resolved, nil
 }
@@ -94,8 +94,8 @@ func isHarmless(dir string, e fs.DirEntry) bool {
 	return e.Name() == "lost+found" || e.Name() == "keys" || (err == nil && len(inside) == 0)
 }
 
-func errNotMounted(dir, why string) *control.Error {
-	return control.Errorf(control.CodePoolAbsent, "the disk for %s does not seem to be mounted: %s. Nothing was written.", dir, why)
+func errNotMounted(dir, why string) *problem.Error {
+	return problem.Errorf(problem.CodePoolAbsent, "the disk for %s does not seem to be mounted: %s. Nothing was written.", dir, why)
 }
 
 // checkMounted fails if dir is meant to be on a disk that is not mounted. Its mount point looks like an empty directory.
@@ -192,12 +192,12 @@ func (svc *Service) CheckGuestDirectory(dir string, isCallersOwn bool) error {
 	pool, isOnPool := svc.poolUnder(vaultpool.Location(resolved))
 	isInPool := isOnPool && nesting.Contains(strings.TrimSuffix(pool.Path, "/"), resolved)
 	if !isInPool && !isCallersOwn {
-		return control.Errorf(control.CodeNeedsRoot, "%s is outside the pools and is not yours, so only root may host a vault there.", dir)
+		return problem.Errorf(problem.CodeNeedsRoot, "%s is outside the pools and is not yours, so only root may host a vault there.", dir)
 	}
 	for _, v := range svc.Vaults.All() {
 		own := v.State().Location
 		if own.IsDirectory() && (nesting.Contains(string(own), resolved) || nesting.Contains(resolved, string(own))) {
-			return control.Errorf(control.CodeBadDestination, "%s overlaps vault %s of this appliance.", dir, v.Name())
+			return problem.Errorf(problem.CodeBadDestination, "%s overlaps vault %s of this appliance.", dir, v.Name())
 		}
 	}
 	return nil

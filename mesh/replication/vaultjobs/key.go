@@ -3,8 +3,8 @@ package vaultjobs
 import (
 	"context"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/vault/recoverykey"
 )

@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
@@ -59,7 +59,7 @@ func (svc *Service) retryAfterPrune(v *vaultpool.Vault) error {
 func (svc *Service) Cancel(ctx context.Context, v *vaultpool.Vault) (operation.Status, error) {
 	running := svc.Operations.Latest(v.PoolName())
 	if !running.Running() {
-		return operation.Status{}, control.Errorf(control.CodeNotRunning, "vault %s is not being checked or pruned.", v.Name())
+		return operation.Status{}, problem.Errorf(problem.CodeNotRunning, "vault %s is not being checked or pruned.", v.Name())
 	}
 	running.Cancel()
 	_ = running.Wait(ctx) // the status has the error

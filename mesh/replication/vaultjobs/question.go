@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"

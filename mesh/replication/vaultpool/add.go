@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/recoverykey"
 	"btrmesh/vault/repo"
@@ -125,7 +125,7 @@ func (s *Set) addIn(ctx context.Context, req Request, storage backend.Backend) (
 	}
 	switch {
 	case req.Invite != nil && !req.MustExist && errors.Is(err, backend.ErrDenied):
-		return Added{}, s.suggestKnownVaults(req, control.AsError(explainAdd(req, err)))
+		return Added{}, s.suggestKnownVaults(req, problem.AsError(explainAdd(req, err)))
 	case err != nil:
 		return Added{}, explainAdd(req, err)
 	case exists:
@@ -183,7 +183,7 @@ func hasRepository(ctx context.Context, at Location, storage backend.Backend) (b
 }
 
 func (s *Set) errNoRepository(req Request) error {
-	e := control.Errorf(control.CodeVaultNotFound, "there is no vault at %s.", req.Location)
+	e := problem.Errorf(problem.CodeVaultNotFound, "there is no vault at %s.", req.Location)
 	if req.Location.IsDirectory() {
 		e = e.Fact("if it is on a disk, mount that first; the location is the directory with the file \"config\"")
 	}
@@ -205,16 +205,16 @@ func (s *Set) errNoRepository(req Request) error {
 // explainAdd converts an error of the storage or the repository to one for users.
 func explainAdd(req Request, err error) error {
 	switch {
-	case errors.As(err, new(*control.Error)), errors.Is(err, context.Canceled):
+	case errors.As(err, new(*problem.Error)), errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, repo.ErrWrongKey):
 		return WrongKey(req.Key, "the key does not open the vault at %s. Nothing was changed.", req.Location)
 	case errors.Is(err, s3.ErrNotVersioned), errors.Is(err, s3.ErrNoVaultThen), errors.Is(err, rest.ErrNoVaultThen):
-		return control.Errorf(control.CodeVaultNotFound, "%v. Nothing was changed.", err)
+		return problem.Errorf(problem.CodeVaultNotFound, "%v. Nothing was changed.", err)
 	case req.Location.Kind() == OnSSHServer:
 		return explainSSH(req, err)
 	}
-	failure := control.Errorf(control.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
+	failure := problem.Errorf(problem.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
 	if req.Location.Kind() == AtFriend {
 		failure.Hints = friendHints
 	}

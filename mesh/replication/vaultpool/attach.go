@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
 	"btrmesh/vault/recoverykey"
@@ -97,12 +97,12 @@ func (c contents) isOwnedByOther(s *Set, known *Vault) bool {
 }
 
 func errKeyNeeded(req Request) error {
-	return control.Errorf(control.CodeKeyNeeded, "%s holds a vault already, so its recovery key is needed.", req.Location).
+	return problem.Errorf(problem.CodeKeyNeeded, "%s holds a vault already, so its recovery key is needed.", req.Location).
 		Fact("give the key with --key-file, or choose an empty location for a new vault")
 }
 
 func errOwned(req Request, owner string) error {
-	return control.Errorf(control.CodeVaultExists, "the vault at %s is written by %s. Only one appliance can write a vault.", req.Location, owner).
+	return problem.Errorf(problem.CodeVaultExists, "the vault at %s is written by %s. Only one appliance can write a vault.", req.Location, owner).
 		Fact("to stop %s from writing it and continue here, add --take-over", owner).
 		Hint(step.RecoverFrom(string(req.Location)).Intro("to restore its shares onto this appliance").String())
 }
@@ -119,14 +119,14 @@ func (s *Set) withID(id format.ID) *Vault {
 // checkIdentity fails if a request names a vault other than the known one that is at its location.
 func (s *Set) checkIdentity(req Request, known *Vault) error {
 	if known != nil && req.Name != "" && req.Name != known.name {
-		return control.Errorf(control.CodeVaultExists, "the vault at %s is called %s here.", req.Location, known.name).Hint("btrmesh vault list")
+		return problem.Errorf(problem.CodeVaultExists, "the vault at %s is called %s here.", req.Location, known.name).Hint("btrmesh vault list")
 	}
 	return nil
 }
 
 func (s *Set) checkFreeName(req Request) error {
 	if s.Named(req.Name) != nil {
-		return control.Errorf(control.CodeVaultExists, "another vault is called %s.", req.Name).
+		return problem.Errorf(problem.CodeVaultExists, "another vault is called %s.", req.Name).
 			Hint(shell.Command("sudo btrmesh vault add OTHER-NAME %s --take-over", string(req.Location)))
 	}
 	return req.CheckName(req.Name)

@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/vault/format"
 	"btrmesh/vault/repo"
 	"btrmesh/vault/tree"
@@ -188,7 +188,7 @@ func damageOf(ctx context.Context, r *repo.Reader, s snapshot) (damage model.Dam
 	}
 	damage = model.Damage{Confirmed: len(paths) > 0, More: more}
 	for _, path := range paths {
-		damage.Files = append(damage.Files, control.EscapePath(path))
+		damage.Files = append(damage.Files, shell.EscapePath(path))
 	}
 	return damage, !slices.Contains(paths, "."), nil
 }
@@ -230,7 +230,7 @@ func (v *Vault) prune(ctx context.Context, dry bool, unusedPercent int) (result 
 func (v *Vault) checkAllListed(isListed func(format.ID) bool) error {
 	isMissing := func(s snapshot) bool { return s.Presence == missing || s.Presence == present && !isListed(s.File) }
 	if slices.ContainsFunc(v.allSnapshots(), isMissing) {
-		return control.Errorf(control.CodeReplicaDamaged, "snapshots are missing from vault %s, so it is not pruned.", v.name).
+		return problem.Errorf(problem.CodeReplicaDamaged, "snapshots are missing from vault %s, so it is not pruned.", v.name).
 			Hint(shell.Command("sudo btrmesh vault check %s", v.name))
 	}
 	return nil

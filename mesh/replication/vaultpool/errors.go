@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/repo"
 	"btrmesh/vault/rest"
@@ -117,14 +117,14 @@ func (v *Vault) diagnose(err error) (problem string, hints []string) {
 
 // Error is an error for users that keeps its cause.
 type Error struct {
-	Explained *control.Error
+	Explained *problem.Error
 	Cause     error
 }
 
 func (e *Error) Error() string { return e.Explained.Error() }
 
 // Explanation returns the error for users.
-func (e *Error) Explanation() *control.Error { return e.Explained }
+func (e *Error) Explanation() *problem.Error { return e.Explained }
 
 // Unwrap returns the explanation and the cause.
 func (e *Error) Unwrap() []error { return []error{e.Explained, e.Cause} }
@@ -140,19 +140,19 @@ func (v *Vault) explain(err error) error {
 	case isLocked:
 		return &Error{fail.VaultLocked(v.name, locked.Host, locked.Time), err}
 	case errors.Is(err, ErrRewritten):
-		outdated := control.Errorf(control.CodeSnapshotNotFound, "restic has rewritten snapshots in vault %s. Repeat the command.", v.name)
+		outdated := problem.Errorf(problem.CodeSnapshotNotFound, "restic has rewritten snapshots in vault %s. Repeat the command.", v.name)
 		return &Error{outdated, err}
 	case errors.Is(err, repo.ErrDamaged):
-		return &Error{control.Errorf(control.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
+		return &Error{problem.Errorf(problem.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
 			Fact("if a check and the next run do not repair them, delete them").Hint(shell.Command("sudo btrmesh vault check %s", v.name)), err}
 	case errors.Is(err, backend.ErrTooLarge):
-		return &Error{control.Errorf(control.CodeRunFailed, "vault %s has refused a file: %v.", v.name, backend.ErrTooLarge).
+		return &Error{problem.Errorf(problem.CodeRunFailed, "vault %s has refused a file: %v.", v.name, backend.ErrTooLarge).
 			Fact(raiseSizeLimit).Hint("once the limit is removed: sudo btrmesh sync"), err}
 	case errors.Is(err, rest.ErrDiskFull):
-		return &Error{control.Errorf(control.CodeNoSpace, "vault %s is full, because your friend's disk is. Ask your friend to free space.", v.name).
+		return &Error{problem.Errorf(problem.CodeNoSpace, "vault %s is full, because your friend's disk is. Ask your friend to free space.", v.name).
 			Hint("ask your friend to run: btrmesh space"), err}
 	case errors.Is(err, backend.ErrFull) && v.State().Location.Kind() == AtFriend:
-		full := control.Errorf(control.CodeNoSpace, "vault %s is full. Ask your friend for a larger quota.", v.name).
+		full := problem.Errorf(problem.CodeNoSpace, "vault %s is full. Ask your friend for a larger quota.", v.name).
 			Fact("deleted files count until they expire, so keeping fewer snapshots helps only then").
 			Hint("ask your friend to run: btrmesh guest limit NAME --quota SIZE")
 		return &Error{full, err}

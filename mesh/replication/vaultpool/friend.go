@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
 	"btrmesh/stream"
 	"btrmesh/stream/gateway"
 	"btrmesh/vault/backend"
@@ -44,7 +44,7 @@ func FriendLocation(invite certs.Invite, address string) (Location, error) {
 func parseFriend(text string) (f friend, err error) {
 	idText, address, _ := strings.Cut(strings.TrimPrefix(text, friendScheme), "@")
 	if f.id, err = certs.ParsePrefix(idText); err != nil {
-		return friend{}, control.Usage("the location of a vault at a friend's has the form friend:ID@HOST, as on the recovery sheet: %v.", err)
+		return friend{}, problem.Usage("the location of a vault at a friend's has the form friend:ID@HOST, as on the recovery sheet: %v.", err)
 	}
 	f.address, err = peers.FullAddress(address)
 	return f, err
@@ -76,7 +76,7 @@ func (s *Set) predecessor(req Request) *Vault {
 }
 
 // suggestKnownVaults adds hints to the refusal of a code, which may be meant for a vault that has another name here.
-func (s *Set) suggestKnownVaults(req Request, refusal *control.Error) *control.Error {
+func (s *Set) suggestKnownVaults(req Request, refusal *problem.Error) *problem.Error {
 	refusal = refusal.Fact("a code for a vault that your friend has lost works only with that vault's key; " +
 		"without the key, ask your friend to end your access and to host the directory again")
 	for _, v := range s.All() {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
 	"btrmesh/vault/recoverykey"
@@ -20,8 +20,8 @@ import (
 func (s State) IsConfirmed() bool { return !s.ConfirmedAt.IsZero() && !s.KeyRevoked }
 
 // WrongKey returns an error for users, which also says whether the key looks mistyped or may be outdated.
-func WrongKey(key recoverykey.Key, text string, args ...any) *control.Error {
-	wrong := control.Errorf(control.CodeWrongKey, text, args...)
+func WrongKey(key recoverykey.Key, text string, args ...any) *problem.Error {
+	wrong := problem.Errorf(problem.CodeWrongKey, text, args...)
 	if err := key.CheckShape(); err != nil {
 		return wrong.Fact("%v", err)
 	}
@@ -31,7 +31,7 @@ func WrongKey(key recoverykey.Key, text string, args ...any) *control.Error {
 // checkNewKey refuses a password that a person chose, because our key files barely stretch it. The zero key passes.
 func checkNewKey(key recoverykey.Key) error {
 	if err := key.CheckShape(); err != nil && !key.IsZero() {
-		return control.Errorf(control.CodeWrongKey, "%v.", err)
+		return problem.Errorf(problem.CodeWrongKey, "%v.", err)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ type Rekeyed struct {
 // the owner has a valid sheet whenever this is interrupted.
 func (s *Set) Rekey(ctx context.Context, v *Vault, key recoverykey.Key, dry bool) (Rekeyed, error) {
 	if v.State().Location.Kind() == AtFriend {
-		return Rekeyed{}, control.Usage("the key of vault %s cannot be changed, because your friend's appliance knows you by it.", v.name).
+		return Rekeyed{}, problem.Usage("the key of vault %s cannot be changed, because your friend's appliance knows you by it.", v.name).
 			Fact("ask your friend to host a new vault, and then to end the access to this one")
 	}
 	if err := checkNewKey(key); err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/recoverykey"
 	"btrmesh/vault/rest"
@@ -26,34 +26,34 @@ type Location string
 func ParseLocation(text string) (Location, error) {
 	switch {
 	case len(text) > maxLocationBytes:
-		return "", control.Usage("the location of a vault has at most %d bytes.", maxLocationBytes)
+		return "", problem.Usage("the location of a vault has at most %d bytes.", maxLocationBytes)
 	case strings.ContainsFunc(text, unicode.IsControl):
-		return "", control.Usage("the location of a vault must not contain control characters.")
+		return "", problem.Usage("the location of a vault must not contain control characters.")
 	case filepath.IsAbs(text):
 		return Location(filepath.Clean(text)), nil
 	case strings.HasPrefix(text, "s3:"):
 		bucket, err := s3.ParseLocation(text)
 		if err != nil {
-			return "", control.Usage("%v.", err)
+			return "", problem.Usage("%v.", err)
 		}
 		return Location(bucket.String()), nil
 	case strings.HasPrefix(text, rest.Scheme):
 		server, err := rest.ParseLocation(text)
 		if err != nil {
-			return "", control.Usage("%v.", err)
+			return "", problem.Usage("%v.", err)
 		}
 		return Location(rest.Scheme + server.String()), nil
 	case strings.HasPrefix(text, sftp.Scheme):
 		server, err := sftp.ParseLocation(text)
 		if err != nil {
-			return "", control.Usage("%v.", err)
+			return "", problem.Usage("%v.", err)
 		}
 		return Location(server.String()), nil
 	case strings.HasPrefix(text, friendScheme):
 		f, err := parseFriend(text)
 		return f.location(), err
 	}
-	return "", control.Usage("the location of a vault is an absolute path, s3:https://HOST/BUCKET, rest:https://HOST/PATH, " +
+	return "", problem.Usage("the location of a vault is an absolute path, s3:https://HOST/BUCKET, rest:https://HOST/PATH, " +
 		"sftp:USER@HOST:PATH, or the code from a friend.")
 }
 
@@ -68,11 +68,11 @@ func ParseAddress(text, credentials string) (Location, error) {
 	if login, err := s3.ParseCredentials([]byte(credentials)); err == nil { // opening the bucket reports the error
 		endpoint = login.Endpoint()
 	} else if strings.Contains(credentials, rest.UserVariable) {
-		return "", control.Usage("the credentials are those of a REST server, whose location has the form rest:https://HOST/PATH.")
+		return "", problem.Usage("the credentials are those of a REST server, whose location has the form rest:https://HOST/PATH.")
 	}
 	bucket, err := s3.ParseAddress(text, endpoint)
 	if err != nil {
-		return "", control.Usage("%v.", err)
+		return "", problem.Usage("%v.", err)
 	}
 	return ParseLocation(bucket.String())
 }
@@ -130,13 +130,13 @@ func (s *Set) open(a access) (backend.Backend, error) {
 	case kind == OnSSHServer:
 		return s.openSSHServer(a)
 	case a.hostKey != sftp.HostKey{}:
-		return nil, control.Usage("only an SSH server has a host key.")
+		return nil, problem.Usage("only an SSH server has a host key.")
 	case kind == InBucket:
 		return s.openBucket(a, trust)
 	case kind == OnRESTServer:
 		return s.openRESTServer(a, trust)
 	case len(a.credentials) > 0:
-		return nil, control.Usage("only a bucket or a server takes credentials.")
+		return nil, problem.Usage("only a bucket or a server takes credentials.")
 	case kind == AtFriend:
 		return s.openFriend(a)
 	}
@@ -145,16 +145,16 @@ func (s *Set) open(a access) (backend.Backend, error) {
 
 func (s *Set) openBucket(a access, trust *tls.Config) (backend.Backend, error) {
 	if len(a.credentials) == 0 {
-		return nil, control.Usage("a bucket needs credentials. Give a file with --credentials.").
+		return nil, problem.Usage("a bucket needs credentials. Give a file with --credentials.").
 			Fact("use the provider's file, or one with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
 	}
 	bucket, err := s3.ParseLocation(string(a.location))
 	if err != nil {
-		return nil, control.Usage("%v.", err)
+		return nil, problem.Usage("%v.", err)
 	}
 	login, err := s3.ParseCredentials(a.credentials)
 	if err != nil {
-		return nil, control.Usage("%v.", err)
+		return nil, problem.Usage("%v.", err)
 	}
 	return s3.New(bucket, login, s.Dial, trust)
 }
@@ -162,12 +162,12 @@ func (s *Set) openBucket(a access, trust *tls.Config) (backend.Backend, error) {
 func (s *Set) openRESTServer(a access, trust *tls.Config) (backend.Backend, error) {
 	server, err := rest.ParseLocation(string(a.location))
 	if err != nil {
-		return nil, control.Usage("%v.", err)
+		return nil, problem.Usage("%v.", err)
 	}
 	config := rest.Config{URL: server, Dial: s.Dial, TLS: trust}
 	if len(a.credentials) > 0 {
 		if config.Login, err = rest.ParseLogin(a.credentials); err != nil {
-			return nil, control.Usage("%v.", err)
+			return nil, problem.Usage("%v.", err)
 		}
 	}
 	return rest.New(config), nil

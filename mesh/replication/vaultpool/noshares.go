@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 )
 
 // noShares implements the operations of a pool that need btrfs. It lists nothing and refuses the rest.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
 )
 
 // Remove forgets a vault and its key. The repository stays as it is.

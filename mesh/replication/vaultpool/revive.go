@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/recoverykey"
 	"btrmesh/vault/repo"
@@ -36,7 +37,7 @@ func stateAsOf(ctx context.Context, req Request, storage backend.Backend) (earli
 		_, err := impatient(files).Size(ctx, backend.Handle{Kind: backend.Config})
 		return earlierState{files, func(ctx context.Context) error { return friend.Revive(ctx, req.AsOf) }}, err
 	}
-	return earlierState{}, control.Usage("only a versioned bucket or a friend's appliance has earlier states, so --as-of does not work here.")
+	return earlierState{}, problem.Usage("only a versioned bucket or a friend's appliance has earlier states, so --as-of does not work here.")
 }
 
 // revive returns the storage to its state at req.AsOf, and then adds the vault. A dry run reads that state instead.
@@ -76,7 +77,7 @@ func (s *Set) revive(ctx context.Context, req Request, storage backend.Backend) 
 		}
 	}
 	if err := then.revive(ctx); err != nil {
-		return Added{}, control.AsError(explainAdd(req, err)).
+		return Added{}, problem.AsError(explainAdd(req, err)).
 			Fact("returning to that state needs storage that can be written and has room")
 	}
 	return s.attach(ctx, req, storage)
@@ -96,9 +97,9 @@ func checkComplete(ctx context.Context, r *repo.Repository, at time.Time) error 
 	var lack string
 	switch absent := found.absentShares(); {
 	case len(findings.Damaged) > 0:
-		lack = "data of " + control.Count(int64(len(findings.Damaged)), "snapshot") + " is missing"
+		lack = "data of " + quantity.Count(int64(len(findings.Damaged)), "snapshot") + " is missing"
 	case len(findings.BadFiles) > 0:
-		lack = control.Count(int64(len(findings.BadFiles)), "file") + " cannot be read"
+		lack = quantity.Count(int64(len(findings.BadFiles)), "file") + " cannot be read"
 	case len(found.shares) == 0:
 		lack = "it has no snapshot"
 	case found.manifest.Owner.IsZero():
@@ -108,7 +109,7 @@ func checkComplete(ctx context.Context, r *repo.Repository, at time.Time) error 
 	default:
 		return nil
 	}
-	return control.Errorf(control.CodeVaultNotFound, "the vault's state of %s is incomplete: %.300s. Nothing was changed.",
+	return problem.Errorf(problem.CodeVaultNotFound, "the vault's state of %s is incomplete: %.300s. Nothing was changed.",
 		at.Format(time.DateTime), lack).
 		Fact("deleted files expire, so try a later time; if the vault is intact, recover without --as-of and then roll back").
 		Fact("as a last resort, --skip-damaged returns to this state anyway, and hides all later files")
@@ -143,7 +144,7 @@ func checkFirstRevival(known *Vault, req Request) error {
 	if first.IsZero() || first.Equal(req.AsOf) || !req.IsInUse(known.name) {
 		return nil
 	}
-	return control.Errorf(control.CodeShareExists, "this appliance has recovered from vault %s as of %s, and writes to it. Nothing was changed.",
+	return problem.Errorf(problem.CodeShareExists, "this appliance has recovered from vault %s as of %s, and writes to it. Nothing was changed.",
 		known.name, first.In(req.AsOf.Location()).Format(time.DateTime)).
 		Fact("a snapshot from before that time is still in the vault, so a rollback can return to it").
 		Fact("for a later time, recover on another appliance, or on this one with a new state directory and without the restored shares").

@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 )
@@ -88,7 +88,7 @@ func (s *Set) InheritedTasks(pool string) []inventory.Task {
 func (v *Vault) InheritedGaps() (gaps []model.Gap) {
 	add := func(count int, why string) {
 		if count > 0 {
-			reason := control.Count(int64(count), "snapshot") + why
+			reason := quantity.Count(int64(count), "snapshot") + why
 			gaps = append(gaps, model.Gap{Appliance: v.set.Name(), Pool: v.PoolName(), Reason: reason, Partial: true})
 		}
 	}

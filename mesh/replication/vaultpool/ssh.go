@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/sftp"
 )
@@ -21,7 +21,7 @@ import (
 func ParseHostKey(text string) (sftp.HostKey, error) {
 	key, err := sftp.ParseHostKey(text)
 	if err != nil {
-		return sftp.HostKey{}, control.Usage("%v.", err)
+		return sftp.HostKey{}, problem.Usage("%v.", err)
 	}
 	return key, nil
 }
@@ -35,11 +35,11 @@ func (l Location) account() sftp.Account {
 func (s *Set) openSSHServer(a access) (backend.Backend, error) {
 	at, err := sftp.ParseLocation(string(a.location))
 	if err != nil {
-		return nil, control.Usage("%v.", err)
+		return nil, problem.Usage("%v.", err)
 	}
 	login, err := sftp.ParseLogin(a.credentials)
 	if err != nil {
-		return nil, control.Usage("%v.", err)
+		return nil, problem.Usage("%v.", err)
 	}
 	config := sftp.Config{Location: at, HostKey: a.hostKey, Login: login, Dial: s.Dial}
 	if s.isAppliance() {
@@ -150,7 +150,7 @@ func (v *Vault) retryLogin() {
 const showFingerprints = "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"
 
 // explainSSH is explainAdd for an SSH server.
-func explainSSH(req Request, err error) *control.Error {
+func explainSSH(req Request, err error) *problem.Error {
 	if mismatch, isMismatch := errors.AsType[*sftp.HostKeyError](err); isMismatch {
 		e := fail.HostKeyNeeded(mismatch.Error(), mismatch.Seen.Fingerprint)
 		if mismatch.Expected.Fingerprint != "" {
@@ -162,7 +162,7 @@ func explainSSH(req Request, err error) *control.Error {
 	if errors.Is(err, sftp.ErrLoginRefused) {
 		return errLoginNeeded(req, err)
 	}
-	failure := control.Errorf(control.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
+	failure := problem.Errorf(problem.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
 	if errors.Is(err, backend.ErrStillListed) {
 		return failure.Fact(sshPathRule).Fact("a Synology needs sftp:USER@HOST:/SHARED-FOLDER/vault, without /volume1")
 	}
@@ -175,19 +175,19 @@ func explainSSH(req Request, err error) *control.Error {
 const sshPathRule = "a path starts in the account's home, unless it has a slash of its own: sftp:USER@HOST:/PATH or " +
 	"sftp://USER@HOST:PORT//PATH"
 
-func errLoginNeeded(req Request, refusal error) *control.Error {
+func errLoginNeeded(req Request, refusal error) *problem.Error {
 	account := req.Location.account()
 	login, _ := sftp.ParseLogin(req.Credentials) // opening the storage has validated them
-	var e *control.Error
+	var e *problem.Error
 	switch key := login.PublicKey(); {
 	case key != "" && errors.Is(refusal, sftp.ErrProFTPDLoginRefused):
 		e = fail.SSHKeyBlockRefused(account.Host, account.User, key, login.PublicKeyBlock())
 	case key != "":
 		e = fail.SSHKeyRefused(account.Host, account.User, key)
 	case len(req.Credentials) > 0:
-		e = control.Errorf(control.CodeLoginNeeded, "%s does not accept this password for %s.", account.Host, account.User)
+		e = problem.Errorf(problem.CodeLoginNeeded, "%s does not accept this password for %s.", account.Host, account.User)
 	default:
-		e = control.Errorf(control.CodeLoginNeeded, "%s needs the password or an SSH key of %s.", account.Host, account.User)
+		e = problem.Errorf(problem.CodeLoginNeeded, "%s needs the password or an SSH key of %s.", account.Host, account.User)
 	}
 	return e.Fact("for another login, give --ssh-key FILE, or --credentials FILE with the line %s=PASSWORD", sftp.PasswordVariable)
 }

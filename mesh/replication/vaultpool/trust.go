@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"strings"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 )
 
 // ParseCACert returns the certificates of a PEM file, without a private key or anything else that the file has.
@@ -20,12 +20,12 @@ func ParseCACert(text string) (string, error) {
 			continue
 		}
 		if _, err := x509.ParseCertificate(block.Bytes); err != nil {
-			return "", control.Usage("the CA certificate cannot be read: %v.", err)
+			return "", problem.Usage("the CA certificate cannot be read: %v.", err)
 		}
 		certificates = append(certificates, pem.EncodeToMemory(&pem.Block{Type: block.Type, Bytes: block.Bytes})...)
 	}
 	if text != "" && len(certificates) == 0 {
-		return "", control.Usage("the CA certificate must be in PEM format, which begins with -----BEGIN CERTIFICATE-----.")
+		return "", problem.Usage("the CA certificate must be in PEM format, which begins with -----BEGIN CERTIFICATE-----.")
 	}
 	return string(certificates), nil
 }
@@ -37,7 +37,7 @@ func (a access) trust() (*tls.Config, error) {
 	}
 	_, address, _ := strings.Cut(string(a.location), ":")
 	if !a.location.isOnServer() || !strings.HasPrefix(address, "https:") {
-		return nil, control.Usage("only a bucket or a REST server with an https address takes a CA certificate.")
+		return nil, problem.Usage("only a bucket or a REST server with an https address takes a CA certificate.")
 	}
 	roots, err := x509.SystemCertPool()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/repo"
 	"btrmesh/vault/sftp"
@@ -38,7 +38,7 @@ func (s *Set) Visit(ctx context.Context, req Request) (*Visit, error) {
 		return nil, err
 	}
 	if req.Key.IsZero() {
-		return nil, control.Errorf(control.CodeKeyNeeded, "the recovery key of the vault at %s is needed.", req.Location)
+		return nil, problem.Errorf(problem.CodeKeyNeeded, "the recovery key of the vault at %s is needed.", req.Location)
 	}
 	req.MustExist = true
 	storage, err := s.open(req.access())
@@ -126,7 +126,7 @@ func explainVisit(req Request, err error) error {
 	if !errors.Is(err, backend.ErrDenied) || errors.Is(err, sftp.ErrLoginRefused) || req.Location.Kind() == AtFriend {
 		return explainAdd(req, err)
 	}
-	denied := control.Errorf(control.CodePoolAbsent, "%s cannot be read: %.300s.", req.Location, err)
+	denied := problem.Errorf(problem.CodePoolAbsent, "%s cannot be read: %.300s.", req.Location, err)
 	if req.Location.IsDirectory() {
 		return denied.Fact("the files of a vault belong to root; use sudo, or a copy that you may read")
 	}
@@ -138,7 +138,7 @@ func (v *Vault) readAsVisitor(ctx context.Context, do func(context.Context, *rep
 	err := v.opened().Read(ctx, do)
 	v.tellWriter(ctx, err)
 	if isOutage(err) {
-		return &Error{control.AsError(explainVisit(Request{Location: v.State().Location}, err)), err}
+		return &Error{problem.AsError(explainVisit(Request{Location: v.State().Location}, err)), err}
 	}
 	return err
 }

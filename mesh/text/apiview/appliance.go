@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
@@ -67,7 +68,7 @@ func (svc *Service) Appliance(m certs.Member, u inventory.Usage) control.Applian
 		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen,
 		PairedAt: m.Admitted, Removal: svc.Removal(m.ID), Draining: p.Draining, Trusted: p.Trust == state.TrustGiven,
 		TrustWithdrawn: p.Trust == state.TrustWithdrawn,
-		WebURL:         svc.Peers.WebURL(m.ID), Site: control.Plain(fmt.Sprintf("%.*s", maxSite, seen.Info.Site)),
+		WebURL:         svc.Peers.WebURL(m.ID), Site: shell.Plain(fmt.Sprintf("%.*s", maxSite, seen.Info.Site)),
 		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
 		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
 	}

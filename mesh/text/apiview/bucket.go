@@ -1,6 +1,7 @@
 package apiview
 
 import (
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/vaultpool"
@@ -38,7 +39,7 @@ func BucketConditions(v *vaultpool.Vault) (list []control.Condition) {
 	}
 	if state.LocksProblem != "" && p.Lock != s3.LockNone {
 		add(CodeVaultLocks, control.Degraded, shell.Command("to try again: sudo btrmesh vault add %s %s", v.Name(), string(state.Location)),
-			"has files whose Object Lock runs out, because it cannot be renewed: "+control.Plain(state.LocksProblem))
+			"has files whose Object Lock runs out, because it cannot be renewed: "+shell.Plain(state.LocksProblem))
 	}
 	return list
 }
@@ -48,11 +49,11 @@ func JudgeProtection(p s3.Protection) (level, text string) {
 	const resists, exposed = "survives an attacker on this appliance", "could be destroyed by an attacker on this appliance"
 	kept := ""
 	if days := p.Lifecycle.NoncurrentDays; days > 0 {
-		kept = "; deleted files are kept for " + control.Count(int64(max(days, p.LockDays)), "day")
+		kept = "; deleted files are kept for " + quantity.Count(int64(max(days, p.LockDays)), "day")
 	}
 	switch _, reason := p.ResistsRoot(); reason {
 	case s3.ReasonComplianceLock, s3.ReasonGovernanceLock:
-		return control.Note, resists + ": Object Lock holds its files for " + control.Count(int64(p.LockDays), "day") + kept
+		return control.Note, resists + ": Object Lock holds its files for " + quantity.Count(int64(p.LockDays), "day") + kept
 	case s3.ReasonCannotDelete:
 		return control.Note, resists + ", if its credentials cannot change the bucket's settings: they cannot delete versions" + kept
 	case s3.ReasonCanDelete:

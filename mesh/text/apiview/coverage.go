@@ -28,8 +28,8 @@ func Finding(f coverage.Finding) control.Condition {
 
 // FindingText describes f in a sentence without its full stop.
 func FindingText(f coverage.Finding) string {
-	share := control.Plain(f.Share.Name)
-	at := control.Plain(f.Path())
+	share := shell.Plain(f.Share.Name)
+	at := shell.Plain(f.Path())
 	switch f.Kind {
 	case coverage.MountInside:
 		switch {
@@ -39,11 +39,11 @@ func FindingText(f coverage.Finding) string {
 			return fmt.Sprintf("%s is a mount inside %s: its files are copied and restored only as their image file", at, share)
 		case f.Ignored.Pattern != "":
 			return fmt.Sprintf("%s is a mount inside %s: its files have no copy, because the pattern %s leaves them out of %s",
-				at, share, control.Plain(f.Ignored.Pattern), control.Plain(f.Other.Name))
+				at, share, shell.Plain(f.Ignored.Pattern), shell.Plain(f.Other.Name))
 		}
 		return fmt.Sprintf("%s is a mount inside %s: its files are in no snapshot, so they are neither copied nor restored", at, share)
 	case coverage.ReplacedMounted:
-		old := cmp.Or(control.Plain(f.Other.Name), "the subvolume")
+		old := cmp.Or(shell.Plain(f.Other.Name), "the subvolume")
 		return fmt.Sprintf("%s still shows %s, which %s has replaced: files that clients save there have no copy", at, old, share)
 	case coverage.DeletedMounted:
 		return fmt.Sprintf("%s still shows a deleted subvolume instead of %s", at, share)
@@ -54,7 +54,7 @@ func FindingText(f coverage.Finding) string {
 	case coverage.ByProductChanged:
 		return share + " has files of its own, but is not replicated"
 	case coverage.OtherMounted:
-		return fmt.Sprintf("%s shows %s instead of the share %s", at, cmp.Or(control.Plain(f.Other.Name), "another subvolume"), share)
+		return fmt.Sprintf("%s shows %s instead of the share %s", at, cmp.Or(shell.Plain(f.Other.Name), "another subvolume"), share)
 	default:
 		return fmt.Sprintf("%s has replaced %s, which has newer files that have no copy", share, at)
 	}
@@ -83,7 +83,7 @@ func UncopiedText(u inventory.Uncopied) string {
 			kind += "s"
 		}
 		if len(paths) > 0 {
-			lists = append(lists, "the "+kind+" "+control.Plain(btrfs.Some(paths)))
+			lists = append(lists, "the "+kind+" "+shell.Plain(btrfs.Some(paths)))
 		}
 	}
 	add("disk", u.Disks)

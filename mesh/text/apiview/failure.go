@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state"
@@ -21,7 +22,7 @@ func (svc *Service) failureOf(t state.Task, lag time.Duration, isLagKnown bool) 
 	if err != nil {
 		svc.Log.Error("failed run not read", "task", t.Name, "err", err)
 	}
-	if failed.Code == control.CodePoolAbsent && t.MayBeAway() { // its disk was unplugged before a probe had noticed
+	if failed.Code == problem.CodePoolAbsent && t.MayBeAway() { // its disk was unplugged before a probe had noticed
 		return nil
 	}
 	failure := &control.TaskFailure{Run: t.FailedRun, Code: failed.Code}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
@@ -162,7 +163,7 @@ func (svc *Service) Exceptions(deviations []policy.Deviation) (list []control.Ex
 		shown := control.Exception{Share: t.Share, Pool: t.PoolName, Place: place, Task: t.Name}
 		for _, s := range d.From(effective.Exception, effective.History) {
 			shown.Settings = append(shown.Settings, control.SettingOrigin{
-				Name: s.Name, Value: s.Show(t.Settings, control.IEC), Origin: string(d.OriginOf(s)),
+				Name: s.Name, Value: s.Show(t.Settings, quantity.IEC), Origin: string(d.OriginOf(s)),
 			})
 		}
 		list = append(list, shown)

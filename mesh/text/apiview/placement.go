@@ -8,10 +8,11 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/say"
@@ -33,7 +34,7 @@ func (svc *Service) onlyPoolOf(member certs.ID) string {
 }
 
 // Shortage says why a share lacks a copy, and which command ends that. Both are empty without a shortage.
-func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
+func (svc *Service) Shortage(g placement.Goal) (trouble, hint string) {
 	s := g.Shortage
 	if s.Cause == placement.NoShortage {
 		return "", ""
@@ -75,7 +76,7 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 		return "the grant on " + holder + " comes from an older release and does not include nested subvolumes; list each one",
 			allow + shell.Command(" --add-share %s", g.Share.Name)
 	case placement.NoRoom:
-		return holder + " has no room for ~" + control.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
+		return holder + " has no room for ~" + quantity.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
 	case placement.SamePool:
 		return "the share is in pool " + s.Pool + " itself, and a copy needs another disk",
 			shell.Command("btrmesh policy show %s  # name another target, or exclude the share, with policy edit", g.Policy)
@@ -83,7 +84,7 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 		return "it contains the keys of btrmesh, so it gets no further readable copy unless a policy names it",
 			shell.Command("sudo btrmesh task archive %s", s.Task)
 	case placement.Failed:
-		failure := control.AsError(s.Err)
+		failure := problem.AsError(s.Err)
 		return strings.TrimSuffix(failure.Msg, "."), cmp.Or(failure.Hints...)
 	default:
 		return "no further appliance is available", svc.furtherPlaceHint(g)

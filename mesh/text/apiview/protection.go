@@ -8,7 +8,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
@@ -43,7 +45,7 @@ func verdictOn(shares []health.Protection) control.Verdict {
 			problem = "at risk"
 		}
 	}
-	total := control.Count(int64(len(shares)), "replicated share")
+	total := quantity.Count(int64(len(shares)), "replicated share")
 	switch {
 	case len(shares) == 0:
 		return control.Verdict{Level: control.Note, Text: "nothing is replicated yet"}
@@ -80,13 +82,13 @@ func awayVerdict(shares []health.Protection) control.Verdict {
 	for _, p := range away {
 		age = max(age, p.BestCopy().Age)
 	}
-	copied := " last copied " + control.Ago(age.Round(time.Second))
+	copied := " last copied " + quantity.Ago(age.Round(time.Second))
 	text := "the replicated shares were" + copied
 	switch {
 	case len(away) == 1:
 		text = "share " + away[0].Name + " was" + copied
 	case len(away) < len(shares):
-		text = control.Count(int64(len(away)), "share") + " were" + copied
+		text = quantity.Count(int64(len(away)), "share") + " were" + copied
 	}
 	if len(away) < len(shares) {
 		text += "; the rest is safe"
@@ -178,7 +180,7 @@ func offlineCopy(p health.Protection) health.Copy {
 }
 
 func (svc *Service) lastSeen(c health.Copy) string {
-	return "offline, last seen " + control.Ago(svc.Now().Sub(c.ObservedAt))
+	return "offline, last seen " + quantity.Ago(svc.Now().Sub(c.ObservedAt))
 }
 
 func (svc *Service) shareProblem(p health.Protection) string {
@@ -189,7 +191,7 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Late:
 		text := "has no current copy: the newest is on " + svc.Place(best.Copy)
 		if !best.AsOf.IsZero() {
-			text += " and " + control.Duration(best.Age.Round(time.Second)) + " old"
+			text += " and " + quantity.Duration(best.Age.Round(time.Second)) + " old"
 		}
 		if best.Offline {
 			text += " (" + svc.lastSeen(best) + ")"
@@ -205,7 +207,7 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		}
 		return "is only partly replicated: no task copies the nested subvolumes " + btrfs.Some(p.Omits)
 	case health.Uncovered:
-		return "is replicated, but its copies lack the files at " + control.Plain(btrfs.Some(p.Uncovered))
+		return "is replicated, but its copies lack the files at " + shell.Plain(btrfs.Some(p.Uncovered))
 	case health.NewerWork:
 		return "continues from a state that lacks newer work"
 	case health.MassChange:

@@ -1,6 +1,8 @@
 package apiview
 
 import (
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
@@ -34,10 +36,10 @@ func (svc *Service) Purged(p space.Purge) control.Purged {
 	}
 	switch {
 	case p.Obstacle != nil:
-		shown.Error = control.AsError(p.Obstacle)
+		shown.Error = problem.AsError(p.Obstacle)
 		shown.Blocked = true
 	case len(p.Skipped) > 0:
-		shown.Error = control.Errorf(control.CodePoolAbsent, "the purge leaves out %s.", control.Count(int64(len(p.Skipped)), "pool")).
+		shown.Error = problem.Errorf(problem.CodePoolAbsent, "the purge leaves out %s.", quantity.Count(int64(len(p.Skipped)), "pool")).
 			Hint("btrmesh pool list")
 		for _, gap := range p.Skipped {
 			shown.Error = shown.Error.Fact("%s", gap.Reason)

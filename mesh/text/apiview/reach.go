@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/gateways"
@@ -42,8 +43,8 @@ func (svc *Service) Unreachable(id certs.ID) control.Condition {
 
 // ExplainUnreachable gives the error of a request the cause and the hints of Unreachable, if that applies.
 func (svc *Service) ExplainUnreachable(id certs.ID, err error) error {
-	failure := *control.AsError(err)
-	if failure.Code != control.CodePeerUnreachable || !svc.Peers.Get(id).Unreachable {
+	failure := *problem.AsError(err)
+	if failure.Code != problem.CodePeerUnreachable || !svc.Peers.Get(id).Unreachable {
 		return err
 	}
 	c := svc.Unreachable(id)
@@ -81,7 +82,7 @@ func GatewayProblem(err error) string {
 	case isSilent && silent.IsClosed():
 		return "its daemon answers, but the gateway is off"
 	case isSilent && len(silent.Tried) > 0:
-		return fmt.Sprintf("it does not answer at %s over TCP (%s)", silent.Tried[0].Addr, control.Plain(silent.Tried[0].Why))
+		return fmt.Sprintf("it does not answer at %s over TCP (%s)", silent.Tried[0].Addr, shell.Plain(silent.Tried[0].Why))
 	case isSilent:
 		return "it has no known address"
 	case isOther:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
@@ -33,11 +34,11 @@ func (svc *Service) Run(rec state.Run) control.Run {
 		}
 		if rec.Code != "" {
 			shown.Reason, shown.Error = runs.ReasonOf(rec), runs.ToldOf(rec)
-			shown.Error.Exit = control.ExitTransfer
+			shown.Error.Exit = problem.ExitTransfer
 		}
 	case !ok && rec.Side == state.Send && rec.Code != "": // the target failed while committing; the next run settles it
 		shown.Result, shown.Reason, shown.Error = control.ResultFailed, runs.ReasonOf(rec), runs.ToldOf(rec)
-		shown.Error.Exit = control.ExitTransfer
+		shown.Error.Exit = problem.ExitTransfer
 	case !ok:
 		shown.Result, shown.Reason = svc.unsettledResult(rec, shown.Peer)
 	default:

@@ -1,6 +1,7 @@
 package apiview
 
 import (
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state/task"
@@ -10,7 +11,7 @@ import (
 func SettingChanges(before, after task.Settings) []control.Fact {
 	var changes []control.Fact
 	for _, s := range setting.Changed(before, after) {
-		changes = append(changes, control.Fact{Name: s.Name, Text: s.Change(before, after, control.IEC)})
+		changes = append(changes, control.Fact{Name: s.Name, Text: s.Change(before, after, quantity.IEC)})
 	}
 	return changes
 }

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/verify"
@@ -137,7 +138,7 @@ func pinCommand(address, snapshot string, terms control.PinTerms) string {
 
 // DeletionPlan renders the dry run of a deletion.
 func DeletionPlan(c control.SnapshotChange) *control.Plan {
-	count := control.Count(int64(len(c.Snapshots)), "snapshot")
+	count := quantity.Count(int64(len(c.Snapshots)), "snapshot")
 	p := &control.Plan{Would: fmt.Sprintf("delete %s of %s on %s", count, c.Share, c.Appliance)}
 	for _, name := range c.Snapshots {
 		p.Actions = append(p.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: name})

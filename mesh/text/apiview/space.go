@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
@@ -57,7 +58,7 @@ func (svc *Service) spaceOption(subject string, o space.Option) control.SpaceOpt
 	taken := o.Taken.In(svc.Zone()).Format("2006-01-02 15:04")
 	switch o.Action {
 	case space.DeleteOld:
-		shown.Text = fmt.Sprintf("%s of %s before %s", control.Count(shown.Snapshots, "snapshot"), subject, taken)
+		shown.Text = fmt.Sprintf("%s of %s before %s", quantity.Count(shown.Snapshots, "snapshot"), subject, taken)
 		if o.Unsent > 0 {
 			shown.Text += fmt.Sprintf(", %d of them unsent", o.Unsent)
 		}
@@ -91,7 +92,7 @@ func ReliefHints(r space.Relief) []string {
 	case r.Missing == 0:
 		return []string{inspect}
 	case len(r.Steps) == 0:
-		return []string{fmt.Sprintf("%s  # %s are missing, and deleting old snapshots is not enough", inspect, control.Size(r.Missing))}
+		return []string{fmt.Sprintf("%s  # %s are missing, and deleting old snapshots is not enough", inspect, quantity.Size(r.Missing))}
 	case len(r.Steps) > maxReliefHints:
 		return []string{fmt.Sprintf("%s  # lists all %d deletions that are needed", inspect, len(r.Steps))}
 	}
@@ -99,7 +100,7 @@ func ReliefHints(r space.Relief) []string {
 	for _, step := range r.Steps {
 		deletions = append(deletions, deleteBefore(step.Subject, step.Snapshot))
 	}
-	return []string{inspect, strings.Join(deletions, " && ") + "  # frees about " + control.Size(r.Frees())}
+	return []string{inspect, strings.Join(deletions, " && ") + "  # frees about " + quantity.Size(r.Frees())}
 }
 
 // ArrangeUses sets PartOf in the uses of a pool, and puts the largest first.

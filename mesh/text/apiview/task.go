@@ -8,6 +8,8 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -57,7 +59,7 @@ func Lateness(t control.Task) health.Severity {
 	if t.LagSeconds == nil {
 		return health.OK
 	}
-	lag := control.Seconds(*t.LagSeconds)
+	lag := quantity.Seconds(*t.LagSeconds)
 	switch {
 	case !t.MayBeAway():
 		return health.Lateness(lag, t.TaskSettings)
@@ -163,7 +165,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 		shown.Reason = "the replica is missing on " + shown.Target
 	}
 	scanned, _ := tree.Writer(entry.Route())
-	if missing && scanned.Drift == inventory.Replaced && shown.Code == control.CodeNoCommonSnapshot {
+	if missing && scanned.Drift == inventory.Replaced && shown.Code == problem.CodeNoCommonSnapshot {
 		shown.Hints = replacedHints(scanned)
 	}
 	l, isShare := tree.LinkOf(scanned)
@@ -173,7 +175,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
-		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
+		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, problem.CodePeerRemoved
 		shown.Hints = svc.removedTargetHints(t)
 		shown.Failure = nil
 	}
@@ -263,8 +265,8 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 // isPermanent reports whether a failure needs action by an operator.
 func isPermanent(code string) bool {
 	switch code {
-	case control.CodeNotGranted, control.CodePoolNotFound, control.CodeNoSpace, control.CodeQuotaExceeded,
-		control.CodeReplicaModified, control.CodeReplicaPromoted, control.CodeNoCommonSnapshot, control.CodePeerRemoved:
+	case problem.CodeNotGranted, problem.CodePoolNotFound, problem.CodeNoSpace, problem.CodeQuotaExceeded,
+		problem.CodeReplicaModified, problem.CodeReplicaPromoted, problem.CodeNoCommonSnapshot, problem.CodePeerRemoved:
 		return true
 	}
 	return false

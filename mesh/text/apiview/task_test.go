@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state"
@@ -12,8 +13,8 @@ import (
 func TestTaskState(t *testing.T) {
 	next := plan.Step{Kind: plan.Wait, Until: time.Now(), Reason: "next in 5m"}
 	held := plan.Step{Kind: plan.Wait, Reason: "service is off"}
-	refused := &state.Run{State: state.Failed, Code: control.CodeNotGranted, Args: map[string]string{"text": "nas-b says no."}}
-	broken := &state.Run{State: state.Failed, Code: control.CodeInternal, Args: map[string]string{"text": "odd."}}
+	refused := &state.Run{State: state.Failed, Code: problem.CodeNotGranted, Args: map[string]string{"text": "nas-b says no."}}
+	broken := &state.Run{State: state.Failed, Code: problem.CodeInternal, Args: map[string]string{"text": "odd."}}
 	for name, c := range map[string]struct {
 		failures uint32
 		disabled bool

@@ -5,15 +5,16 @@ import (
 	"strconv"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
 // Traces renders where a mass change happened. isLocal means that the share's user IDs are those of this machine.
 func Traces(t model.Traces, isLocal bool) *control.Traces {
-	shown := &control.Traces{Folder: control.EscapePath(t.Folder), Confined: t.IsConfined}
+	shown := &control.Traces{Folder: shell.EscapePath(t.Folder), Confined: t.IsConfined}
 	for _, example := range t.Examples {
 		if example != "" {
-			shown.Examples = append(shown.Examples, control.EscapePath(example))
+			shown.Examples = append(shown.Examples, shell.EscapePath(example))
 		}
 	}
 	if len(shown.Examples) > 0 {

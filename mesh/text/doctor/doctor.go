@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/cluster/peers"
@@ -69,15 +70,15 @@ var checks = []check{
 	{
 		name: "grants",
 		codes: []string{
-			warning.CodeOf(control.CodeNotGranted), warning.CodeOf(control.CodePoolNotFound),
-			warning.CodeOf(control.CodeQuotaExceeded),
+			warning.CodeOf(problem.CodeNotGranted), warning.CodeOf(problem.CodePoolNotFound),
+			warning.CodeOf(problem.CodeQuotaExceeded),
 		},
 	},
 	{
 		name: "base",
 		codes: []string{
-			warning.CodeOf(control.CodeNoCommonSnapshot), warning.CodeOf(control.CodeReplicaModified),
-			warning.CodeOf(control.CodeReplicaPromoted),
+			warning.CodeOf(problem.CodeNoCommonSnapshot), warning.CodeOf(problem.CodeReplicaModified),
+			warning.CodeOf(problem.CodeReplicaPromoted),
 		},
 	},
 	{name: "late", codes: []string{"task."}},
@@ -123,7 +124,7 @@ func (svc *Service) Run(ctx context.Context, req control.DoctorRequest, st contr
 	}
 	for name := range strings.SplitSeq(req.Only, ",") {
 		if name != "" && !slices.Contains(names, name) {
-			return nil, control.Usage("unknown check %q. Available checks: %s.", name, strings.Join(names, ", "))
+			return nil, problem.Usage("unknown check %q. Available checks: %s.", name, strings.Join(names, ", "))
 		}
 	}
 	others := seq.Filter(st.Appliances, func(p control.Appliance) bool { return !p.Self })

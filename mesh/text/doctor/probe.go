@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/apiview"
@@ -46,7 +47,7 @@ func (svc *Service) checkReach(ctx context.Context, others []control.Appliance) 
 			return &unreachable
 		}
 		open := fmt.Sprintf("sudo firewall-cmd --permanent --add-port=%s/udp && sudo firewall-cmd --reload", portOf(p.Address))
-		return &control.Condition{Level: control.Critical, Text: control.AsError(err).Msg, Hints: []string{
+		return &control.Condition{Level: control.Critical, Text: problem.AsError(err).Msg, Hints: []string{
 			"on " + p.Name + ": sudo btrmesh status",
 			"if a firewall blocks the port, on " + p.Name + ": " + open,
 		}}

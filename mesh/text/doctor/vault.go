@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/vaultpool"
@@ -58,7 +60,7 @@ func vaultFindings(ctx context.Context, v *vaultpool.Vault) []control.Condition 
 		return []control.Condition{finding(level, "%s", text)}
 	}
 	if err != nil {
-		return []control.Condition{finding(control.Degraded, "cannot be examined: %s", strings.TrimSuffix(control.Plain(err.Error()), "."))}
+		return []control.Condition{finding(control.Degraded, "cannot be examined: %s", strings.TrimSuffix(shell.Plain(err.Error()), "."))}
 	}
 	list := apiview.BucketConditions(v)
 	if level, text := apiview.JudgeProtection(protection); level == control.Note {
@@ -85,5 +87,5 @@ func judgeUnversioned(v *vaultpool.Vault) (level, text string) {
 	case terms.MinKeep < 24*time.Hour:
 		return control.Degraded, "could be destroyed by an attacker on this appliance: ask your friend for a longer --min-keep"
 	}
-	return control.Note, "survives an attacker on this appliance: your friend keeps deleted files for " + control.InWords(terms.MinKeep)
+	return control.Note, "survives an attacker on this appliance: your friend keeps deleted files for " + quantity.InWords(terms.MinKeep)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -31,7 +32,7 @@ func ForShare(poolPath string, share btrfs.Share) (control.SambaView, error) {
 	dir := path.Join(poolPath, btrfs.Snapshot{ShareUUID: share.UUID}.Path())
 	view := path.Join(viewRoot, share.UUID.String())
 	if share.Path == "" || strings.ContainsAny(share.Path, `%"\`) {
-		return control.SambaView{}, control.Usage(
+		return control.SambaView{}, problem.Usage(
 			"Samba cannot use the path %q. Mount the share at a path without %%, quotes or backslashes.", share.Path)
 	}
 	return control.SambaView{
@@ -62,7 +63,7 @@ func ForReplica(poolPath, name, dir string) (control.SambaView, error) {
 
 func checkPrintable(paths string) error {
 	if strings.ContainsFunc(paths, unicode.IsControl) || strings.Contains(paths, `\`) {
-		return control.Usage("the path has a backslash or control character, which the configuration files cannot express.")
+		return problem.Usage("the path has a backslash or control character, which the configuration files cannot express.")
 	}
 	return nil
 }

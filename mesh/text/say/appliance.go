@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -47,7 +49,7 @@ func Seen(a control.Appliance, now time.Time) string {
 	if a.LastSeenAt.IsZero() {
 		return "never"
 	}
-	text := control.Ago(now.Sub(a.LastSeenAt))
+	text := quantity.Ago(now.Sub(a.LastSeenAt))
 	if a.RTTSeconds != nil {
 		text += ", round trip " + Lasting(a.RTTSeconds)
 	}
@@ -94,7 +96,7 @@ func (s Style) Removal(r *control.Removal) string {
 func Removing(r control.RemovalPreview) []control.Fact {
 	facts := []control.Fact{{
 		Name: "members",
-		Text: control.Count(int64(len(r.Members)), "appliance") + " left: " + strings.Join(r.Members, ", "),
+		Text: quantity.Count(int64(len(r.Members)), "appliance") + " left: " + strings.Join(r.Members, ", "),
 	}}
 	for _, f := range []struct {
 		name, format string
@@ -114,7 +116,7 @@ func Removing(r control.RemovalPreview) []control.Fact {
 }
 
 // Silence describes an unreachable appliance and the age of its cached data, or why a pool is unreadable.
-func Silence(one control.Silence, now time.Time) string {
+func Silence(one problem.Silence, now time.Time) string {
 	if one.Pool != "" {
 		return one.Appliance + ": " + one.Reason + "."
 	}
@@ -124,7 +126,7 @@ func Silence(one control.Silence, now time.Time) string {
 	}
 	shown := "its data is omitted"
 	if !one.AsOf.IsZero() {
-		shown = "showing its data as of " + control.Ago(now.Sub(one.AsOf))
+		shown = "showing its data as of " + quantity.Ago(now.Sub(one.AsOf))
 	}
 	return fmt.Sprintf("%s did not answer%s; %s.", one.Appliance, why, shown)
 }

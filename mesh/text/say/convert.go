@@ -3,6 +3,7 @@ package say
 import (
 	"fmt"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -14,12 +15,12 @@ func Converted(c control.Conversion) (result string, details []string) {
 	case c.Resumed:
 		result = "Finished the conversion of " + c.Share + "."
 	case c.Outer != "":
-		result = fmt.Sprintf("%s is now a part of the share %s, with %s.", c.Path, c.Outer, control.Count(c.Files, "file"))
+		result = fmt.Sprintf("%s is now a part of the share %s, with %s.", c.Path, c.Outer, quantity.Count(c.Files, "file"))
 	default:
-		result = fmt.Sprintf("%s is now the share %s, with %s.", c.Path, c.Share, control.Count(c.Files, "file"))
+		result = fmt.Sprintf("%s is now the share %s, with %s.", c.Path, c.Share, quantity.Count(c.Files, "file"))
 	}
 	if c.LateChanges > 0 {
-		details = append(details, fmt.Sprintf("Carried over %s that arrived meanwhile.", control.Count(c.LateChanges, "change")))
+		details = append(details, fmt.Sprintf("Carried over %s that arrived meanwhile.", quantity.Count(c.LateChanges, "change")))
 	}
 	for _, name := range c.Conflicts {
 		details = append(details, fmt.Sprintf("Kept %q beside another version that was saved at the same time.", name))

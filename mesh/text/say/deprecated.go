@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
 )
 
 // CountShares formats the number of shares that some subvolumes make up, such as "2 shares".
@@ -14,5 +14,5 @@ import (
 func (s Style) CountShares(subvolumes []string) string {
 	isListed := func(name string) bool { return slices.Contains(subvolumes, name) }
 	shares := seq.Filter(subvolumes, func(name string) bool { return s.Owner == "" || !slices.ContainsFunc(nesting.Parents(name), isListed) })
-	return control.Count(int64(len(shares)), "share")
+	return quantity.Count(int64(len(shares)), "share")
 }

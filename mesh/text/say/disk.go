@@ -3,6 +3,7 @@ package say
 import (
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -12,9 +13,9 @@ func Disk(d control.Disk, now time.Time) string {
 	switch d.State {
 	case control.DiskReady:
 		if d.HasShares {
-			return name + " was updated " + control.Ago(now.Sub(d.AsOf)) + "; it has shares of its own, so leave it mounted."
+			return name + " was updated " + quantity.Ago(now.Sub(d.AsOf)) + "; it has shares of its own, so leave it mounted."
 		}
-		return name + " can be unmounted and unplugged; it was updated " + control.Ago(now.Sub(d.AsOf)) + "."
+		return name + " can be unmounted and unplugged; it was updated " + quantity.Ago(now.Sub(d.AsOf)) + "."
 	case control.DiskInUse:
 		return name + " is in use; leave it plugged in."
 	case control.DiskUpdating:
@@ -25,11 +26,11 @@ func Disk(d control.Disk, now time.Time) string {
 		if d.Overdue {
 			return name + " is away and overdue."
 		}
-		due := "it is due back within " + control.Duration(d.DueAt.Sub(now).Truncate(time.Minute)) + ", by " + d.DueAt.In(now.Location()).Format(time.DateOnly) + "."
+		due := "it is due back within " + quantity.Duration(d.DueAt.Sub(now).Truncate(time.Minute)) + ", by " + d.DueAt.In(now.Location()).Format(time.DateOnly) + "."
 		if d.AsOf.IsZero() {
 			return name + " is away; " + due
 		}
-		return name + " is away; it was updated " + control.Ago(now.Sub(d.AsOf)) + ", and " + due
+		return name + " is away; it was updated " + quantity.Ago(now.Sub(d.AsOf)) + ", and " + due
 	default:
 		return "The state of " + name + " is unknown, because " + d.Appliance + " does not report."
 	}

@@ -5,13 +5,14 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
 )
 
 // FileRestored states the outcome of a restore of files, without a final period.
-func FileRestored(r control.FileRestore) string {
+func FileRestored(r fileapi.FileRestore) string {
 	switch {
 	case r.Unchanged:
 		return r.To + " is the same as its newest version, so there is nothing to restore"
@@ -22,13 +23,13 @@ func FileRestored(r control.FileRestore) string {
 	case r.MissingOnly && r.MissingPaths == 0:
 		return "Nothing is missing in " + r.To
 	case r.MissingOnly:
-		return "Restored " + control.Count(r.MissingPaths, "missing path") + " in " + r.To
+		return "Restored " + quantity.Count(r.MissingPaths, "missing path") + " in " + r.To
 	}
 	return "Restored " + r.To
 }
 
 // UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
-func UndoRestore(r control.FileRestore) string {
+func UndoRestore(r fileapi.FileRestore) string {
 	if r.SavedFolder != "" {
 		return step.RollBack(r.To, r.SavedSnapshot).Remark("returns the whole folder").String()
 	}
@@ -48,12 +49,12 @@ func SomePaths(first []string, count int64) string {
 }
 
 // PathsLeft names the paths that an overwrite has kept.
-func PathsLeft(r control.FileRestore) string {
-	return control.Count(r.LeftPaths, "newer path") + ": " + SomePaths(r.Left, r.LeftPaths)
+func PathsLeft(r fileapi.FileRestore) string {
+	return quantity.Count(r.LeftPaths, "newer path") + ": " + SomePaths(r.Left, r.LeftPaths)
 }
 
 // PathsMoved introduces the list of Moves.
-func PathsMoved(r control.FileRestore) string {
+func PathsMoved(r fileapi.FileRestore) string {
 	if r.SkippedMoved {
 		return "Only moved, and therefore left out"
 	}
@@ -61,7 +62,7 @@ func PathsMoved(r control.FileRestore) string {
 }
 
 // Moves says where the first moved paths have gone.
-func Moves(r control.FileRestore) (moves []string) {
+func Moves(r fileapi.FileRestore) (moves []string) {
 	for _, m := range r.Moved {
 		moves = append(moves, m.Path+" to "+m.MovedTo)
 	}
@@ -69,12 +70,12 @@ func Moves(r control.FileRestore) (moves []string) {
 }
 
 // RemoveLeft returns the hint that removes those paths. r.CanRollBack must be set.
-func RemoveLeft(r control.FileRestore) string {
+func RemoveLeft(r fileapi.FileRestore) string {
 	return step.RollBack(r.To, r.Snapshot).Intro("for exactly that state").String()
 }
 
 // Deleted says when a group of paths was deleted.
-func Deleted(d control.Deletion, format func(time.Time) string) string {
+func Deleted(d fileapi.Deletion, format func(time.Time) string) string {
 	if d.GoneAt.IsZero() {
 		return "Deleted after " + format(d.LastSeenAt)
 	}

@@ -3,6 +3,7 @@ package say
 import (
 	"path"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -22,7 +23,7 @@ func FolderBars(sizes control.FolderSizes) (bars []FolderBar) {
 		add(path.Base(sub.Path)+"/", sub)
 	}
 	if sizes.SmallerFolders > 0 {
-		add(control.Count(sizes.SmallerFolders, "smaller folder"), control.FolderSize{FileSum: sizes.Smaller})
+		add(quantity.Count(sizes.SmallerFolders, "smaller folder"), control.FolderSize{FileSum: sizes.Smaller})
 	}
 	if sizes.Direct.Files > 0 {
 		add("files in this folder", control.FolderSize{FileSum: sizes.Direct})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -137,16 +138,16 @@ func historyChange(c control.SettingsChange) string {
 func reach(settings control.TaskSettings, seconds float64) string {
 	const month, year = 30 * 24 * time.Hour, 365 * 24 * time.Hour
 	rules, _ := setting.KeepCounts(settings.KeepTarget) // stored rules are valid
-	span := control.Seconds(seconds)
+	span := quantity.Seconds(seconds)
 	switch count, isCount := strings.CutPrefix(settings.KeepTarget, "last="); {
 	case isCount && !strings.Contains(count, ",") && len(rules) > 0:
-		return control.Count(int64(rules[0].Count), "snapshot")
+		return quantity.Count(int64(rules[0].Count), "snapshot")
 	case span >= 2*year, span >= year && span < year+2*month:
-		return control.Count(int64(span/year), "year")
+		return quantity.Count(int64(span/year), "year")
 	case span >= 2*month:
-		return control.Count(int64(span/month), "month")
+		return quantity.Count(int64(span/month), "month")
 	}
-	return control.InWords(span)
+	return quantity.InWords(span)
 }
 
 func patternChanges(c control.SettingsChange) (sentences []string) {
@@ -182,7 +183,7 @@ func keptSettings(at placeChanges) (sentences []string) {
 		}
 	}
 	if more := len(keepers) - maxHistoryLines; more > 0 {
-		sentences = append(sentences, "So do "+control.Count(int64(more), "more share")+".")
+		sentences = append(sentences, "So do "+quantity.Count(int64(more), "more share")+".")
 	}
 	return sentences
 }
@@ -227,11 +228,11 @@ func laterDeletions(at placeChanges) []string {
 func countWithParts(ofShares, ofParts int64) string {
 	switch {
 	case ofParts == 0:
-		return control.Count(ofShares, "snapshot")
+		return quantity.Count(ofShares, "snapshot")
 	case ofShares == 0:
-		return control.Count(ofParts, "snapshot") + " of nested subvolumes"
+		return quantity.Count(ofParts, "snapshot") + " of nested subvolumes"
 	}
-	return fmt.Sprintf("%s and %d of nested subvolumes", control.Count(ofShares, "snapshot"), ofParts)
+	return fmt.Sprintf("%s and %d of nested subvolumes", quantity.Count(ofShares, "snapshot"), ofParts)
 }
 
 // ConcernsHistory reports whether a change of settings affects which snapshots or files are kept. h may be nil.

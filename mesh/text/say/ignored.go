@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -22,7 +24,7 @@ func IgnoredFiles(files *control.IgnoredFiles, size func(int64) string) (facts [
 		if len(rule.Shares()) == 0 && rule.Files == 0 && len(files.Rules) > maxIdleRules {
 			continue
 		}
-		amount := control.Count(rule.Files, "file") + ", " + size(rule.Bytes)
+		amount := quantity.Count(rule.Files, "file") + ", " + size(rule.Bytes)
 		if files.Incomplete {
 			amount = "at least " + amount
 		}
@@ -40,7 +42,7 @@ func IgnoredFolders(rule control.IgnoreRule) string {
 	const maxFolders = 3
 	var byShare []string
 	for _, in := range rule.Shares() {
-		share := control.Plain(in.Share)
+		share := shell.Plain(in.Share)
 		isNamesake := func(other control.IgnoredInShare) bool { return other.Share == in.Share && other.Pool != in.Pool }
 		if slices.ContainsFunc(rule.Shares(), isNamesake) {
 			share = in.Pool + ":" + share
@@ -51,7 +53,7 @@ func IgnoredFolders(rule control.IgnoreRule) string {
 		}
 		text := cmp.Or(strings.Join(names, ", "), share)
 		if more := int64(len(in.Folders)-len(names)) + in.MoreFolders; more > 0 {
-			text += " and " + control.Count(more, "more folder")
+			text += " and " + quantity.Count(more, "more folder")
 		}
 		byShare = append(byShare, text)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -21,7 +22,7 @@ func Loads(c control.PolicyChange, words LoadWords) (facts []control.Fact) {
 		if load.LimitBytesPerSecond == 0 {
 			continue
 		}
-		duration := "about " + words.Span(control.Seconds(load.EstimateSeconds)) + " at the limit" + Prefixed(", with the window ", c.Policy.Window)
+		duration := "about " + words.Span(quantity.Seconds(load.EstimateSeconds)) + " at the limit" + Prefixed(", with the window ", c.Policy.Window)
 		facts = append(facts,
 			control.Fact{Name: "limit", Text: words.limit(load, c.Policy.LimitBytesPerSecond)}, control.Fact{Name: "takes", Text: duration})
 	}
@@ -57,11 +58,11 @@ func historyFacts(p control.Protected) []control.Fact {
 		return nil
 	}
 	text := "each copy keeps only the newest snapshot"
-	switch span := control.Seconds(*p.HistorySeconds); {
+	switch span := quantity.Seconds(*p.HistorySeconds); {
 	case span >= 3*month:
-		text = "each copy will reach back about " + control.Count(int64(span/month), "month")
+		text = "each copy will reach back about " + quantity.Count(int64(span/month), "month")
 	case span > 0:
-		text = "each copy will reach back about " + control.InWords(span)
+		text = "each copy will reach back about " + quantity.InWords(span)
 	}
 	return []control.Fact{{Name: "history", Text: text}}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
 )
@@ -65,7 +66,7 @@ func (s Style) lostPeriods(h *control.HistoryChange, name, verb string) (facts [
 	}
 	const maxShares = 2 * maxHistoryLines
 	if more := len(facts) - maxShares; more > 0 {
-		text := "and the history of " + control.Count(int64(more), "more share") + "; --json lists all"
+		text := "and the history of " + quantity.Count(int64(more), "more share") + "; --json lists all"
 		facts = append(facts[:maxShares], control.Fact{Name: name, Text: text})
 	}
 	return facts
@@ -102,7 +103,7 @@ func (s Style) period(p control.Period) string {
 	if p.Snapshots == 1 {
 		return "its snapshot of " + s.Moment(p.From)
 	}
-	return "its " + control.Count(p.Snapshots, "snapshot") + " from " + s.Moment(p.From) + " to " + s.Moment(p.To)
+	return "its " + quantity.Count(p.Snapshots, "snapshot") + " from " + s.Moment(p.From) + " to " + s.Moment(p.To)
 }
 
 // Texts returns the texts of facts.

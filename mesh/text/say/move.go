@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -40,7 +41,7 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry bool) string {
 	share := c.Subject()
 	if c.Nested > 0 {
-		share += " (with " + control.Count(c.Nested, "nested subvolume") + ")"
+		share += " (with " + quantity.Count(c.Nested, "nested subvolume") + ")"
 	}
 	switch {
 	case c.Error != nil:
@@ -58,7 +59,7 @@ func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry 
 		details = append(details, "fetched from "+c.FetchedFrom)
 	}
 	if f := c.Files; f != nil {
-		details = append(details, fmt.Sprintf("%s brought back, %d replaced, %d removed", control.Count(f.Restored, "file"), f.Replaced, f.Removed))
+		details = append(details, fmt.Sprintf("%s brought back, %d replaced, %d removed", quantity.Count(f.Restored, "file"), f.Replaced, f.Removed))
 	}
 	if len(c.Targets) > 0 {
 		details = append(details, replication(o, c.Targets))

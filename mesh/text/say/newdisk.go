@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -28,7 +29,7 @@ func (s Style) DiskMove(m control.DiskMove) (facts []control.Fact) {
 			add("hint", "%s", share.Hint)
 		case share.Lacks > 0:
 			add("warning", "%s lacks %s of its snapshot of %s, such as %s. That snapshot is kept, with an alarm.",
-				share.Share, control.Count(share.Lacks, "file"), s.Moment(share.TakenAt), strings.Join(share.Samples, ", "))
+				share.Share, quantity.Count(share.Lacks, "file"), s.Moment(share.TakenAt), strings.Join(share.Samples, ", "))
 		}
 	}
 	for _, place := range m.Places {

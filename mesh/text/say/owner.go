@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/sharecount"
@@ -41,7 +42,7 @@ func (s Style) Targets(p control.Policy) string {
 	if s.Owner == "" {
 		return Targets(p)
 	}
-	return cmp.Or(strings.Join(glossary.Addresses(s.Owner, p.To), ", "), control.Count(p.Copies, "other appliance"))
+	return cmp.Or(strings.Join(glossary.Addresses(s.Owner, p.To), ", "), quantity.Count(p.Copies, "other appliance"))
 }
 
 // Holders is like the function Holders, with the label that an owner knows from "appliance trust".

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
 )
@@ -139,7 +140,7 @@ func (s Style) Span(span control.Span) string {
 	if span.Snapshots == 0 {
 		return "no snapshots"
 	}
-	return control.Count(span.Snapshots, "snapshot") + ", back to " + s.Moment(span.OldestAt)
+	return quantity.Count(span.Snapshots, "snapshot") + ", back to " + s.Moment(span.OldestAt)
 }
 
 // Members counts the appliances by state, and names those that are not online.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -90,7 +91,7 @@ func PolicyLosses(c control.PolicyChange) (losses []string) {
 		}
 	}
 	if len(c.Archived) > 0 {
-		losses = append(losses, fmt.Sprintf("This stops %s: %s.", control.Count(int64(len(c.Archived)), "task"), firstNames(c.Archived)))
+		losses = append(losses, fmt.Sprintf("This stops %s: %s.", quantity.Count(int64(len(c.Archived)), "task"), firstNames(c.Archived)))
 		for _, pattern := range c.Policy.Unmatched {
 			losses = append(losses, fmt.Sprintf("No share matches %q.", pattern))
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -61,7 +62,7 @@ func (s Style) Terms(g *control.Grant) string {
 		text += fmt.Sprintf(", guard at %d%%", g.GuardPercent)
 	}
 	if g.MinKeepSeconds != nil {
-		text += ", kept at least " + control.Duration(control.Seconds(float64(*g.MinKeepSeconds)))
+		text += ", kept at least " + quantity.Duration(quantity.Seconds(float64(*g.MinKeepSeconds)))
 	}
 	return text + Prefixed("; denied: ", strings.Join(g.Except, ", "))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -24,7 +25,7 @@ func (s Style) PlaceFigures(p control.PlaceProgress) []string {
 		figures = append(figures, s.Units.Rate(p.BytesPerSecond))
 	}
 	if left, isKnown := p.Remaining(); isKnown {
-		figures = append(figures, about+control.Duration(max(left.Round(time.Second), time.Second))+" left")
+		figures = append(figures, about+quantity.Duration(max(left.Round(time.Second), time.Second))+" left")
 	}
 	return figures
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -18,7 +19,7 @@ const maxListedCopies = 12
 func (s Style) Protected(p control.Protected) []control.Fact {
 	selected, _ := s.Selected(p.Policy)
 	facts := []control.Fact{
-		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), control.Count(selected, "share"))},
+		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), quantity.Count(selected, "share"))},
 		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
 		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
 	}
@@ -30,7 +31,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		facts = append(facts, control.Fact{Name: "when full", Text: "delete the oldest snapshots there, but keep " + p.Policy.MinimumHistory()})
 	}
 	if away := p.Policy.AwaySeconds; away > 0 {
-		facts = append(facts, control.Fact{Name: "away", Text: "a disk may be unplugged for " + control.Duration(time.Duration(away)*time.Second)})
+		facts = append(facts, control.Fact{Name: "away", Text: "a disk may be unplugged for " + quantity.Duration(time.Duration(away)*time.Second)})
 	}
 	for _, v := range p.Vaults {
 		if v.Created {
@@ -38,7 +39,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		}
 	}
 	facts = append(facts, OtherCopies(p)...)
-	words := LoadWords{Size: s.Units.Size, Span: control.Duration, Place: func(target string) string { return target }}
+	words := LoadWords{Size: s.Units.Size, Span: quantity.Duration, Place: func(target string) string { return target }}
 	facts = append(facts, Loads(p.PolicyChange, words)...)
 	change := p.PolicyChange
 	if len(change.Placed) > maxListedCopies {
@@ -111,7 +112,7 @@ func (s Style) placementTotals(list []control.Placement) []control.Fact {
 	var facts []control.Fact
 	for _, place := range places {
 		names := shareNames(s, shares[place], sharecount.OfPlacement)
-		text := fmt.Sprintf("%s → %s, ~%s", control.Count(int64(len(names)), "share"), place, s.Units.Size(bytes[place]))
+		text := fmt.Sprintf("%s → %s, ~%s", quantity.Count(int64(len(names)), "share"), place, s.Units.Size(bytes[place]))
 		facts = append(facts, control.Fact{Name: "copy", Text: text})
 	}
 	return facts

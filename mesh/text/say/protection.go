@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 )
@@ -20,14 +21,14 @@ func CopyNote(c control.Copy, now time.Time) string {
 		notes = append(notes, "late")
 	}
 	if c.Away {
-		notes = append(notes, "away, last seen "+control.Ago(now.Sub(c.SeenAt)))
+		notes = append(notes, "away, last seen "+quantity.Ago(now.Sub(c.SeenAt)))
 	} else if c.Offline {
-		notes = append(notes, "offline, last seen "+control.Ago(now.Sub(c.SeenAt)))
+		notes = append(notes, "offline, last seen "+quantity.Ago(now.Sub(c.SeenAt)))
 	}
 	if c.Unverified {
 		notes = append(notes, "not verified yet")
 	} else if c.State == control.CopyIntact && !c.VerifiedAt.IsZero() {
-		notes = append(notes, "verified "+control.Ago(now.Sub(c.VerifiedAt)))
+		notes = append(notes, "verified "+quantity.Ago(now.Sub(c.VerifiedAt)))
 	}
 	return strings.Join(notes, ", ")
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -19,7 +20,7 @@ func Purged(p control.Purged) []control.Fact {
 	add("tasks", p.Tasks...)
 	add("grants", p.Grants...)
 	for _, pool := range p.Pools {
-		add("pool", fmt.Sprintf("%s: %s with %s", pool.Pool, pool.Path, control.Count(pool.Snapshots, "snapshot")))
+		add("pool", fmt.Sprintf("%s: %s with %s", pool.Pool, pool.Path, quantity.Count(pool.Snapshots, "snapshot")))
 		add("replicas", pool.Replicas...)
 	}
 	for _, loss := range p.Losses {

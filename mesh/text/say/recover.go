@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -54,7 +55,7 @@ func (s Style) RecoverySteps(p control.RecoveryPlan) (lines []string) {
 		}
 	}
 	if len(tasks) > 0 {
-		lines = append(lines, "  recreate "+control.Count(int64(len(tasks)), "task")+": "+strings.Join(tasks, ", "))
+		lines = append(lines, "  recreate "+quantity.Count(int64(len(tasks)), "task")+": "+strings.Join(tasks, ", "))
 	}
 	return append(lines, s.recoveredSettings(p)...)
 }
@@ -99,7 +100,7 @@ func (s Style) recoveredShare(share control.RecoveredShare) string {
 func (s Style) policyRule(p control.Policy) string {
 	parts := []string{"copy " + Selection(p) + " to " + s.Targets(p)}
 	if p.ReplaceAfterSeconds > 0 {
-		parts = append(parts, "replace a target after "+control.Duration(time.Duration(p.ReplaceAfterSeconds)*time.Second))
+		parts = append(parts, "replace a target after "+quantity.Duration(time.Duration(p.ReplaceAfterSeconds)*time.Second))
 	}
 	for _, one := range setting.All {
 		if one.IsSet(p.TaskSettings) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -12,7 +13,7 @@ import (
 // Promotion describes the effects of a promotion, for the confirmation prompt.
 func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 	effect := "Promoting makes " + r.Share + " a live share in pool " + r.Pool + " here, as of " + s.Moment(r.TakenAt) + "."
-	seen := r.Source + " was last seen " + control.Ago(now.Sub(r.SourceSeenAt)) + "."
+	seen := r.Source + " was last seen " + quantity.Ago(now.Sub(r.SourceSeenAt)) + "."
 	switch {
 	case r.HandedOver:
 		return []string{r.Source + " has handed the share over, so no writes are lost. " + effect + warning(r)}
@@ -57,10 +58,10 @@ func (s Style) Verified(o control.Operation) string {
 	text := fmt.Sprintf("%d of %d snapshots: read-only, UUIDs as recorded", v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))
 	if v.Compared != "" {
 		text += fmt.Sprintf("; tree of %s equals the source (%s read in %s)", v.Compared, s.Units.Size(v.ReadBytes),
-			control.Duration(o.EndedAt.Sub(o.StartedAt)))
+			quantity.Duration(o.EndedAt.Sub(o.StartedAt)))
 	}
 	if v.Repair.Files > 0 {
-		text += fmt.Sprintf("; repaired %s (%s fetched)", control.Count(v.Repair.Files, "file"), s.Units.Size(v.Repair.FetchedBytes))
+		text += fmt.Sprintf("; repaired %s (%s fetched)", quantity.Count(v.Repair.Files, "file"), s.Units.Size(v.Repair.FetchedBytes))
 	}
 	return text + Prefixed("; includes ", NestedReplicas(*v))
 }
@@ -70,7 +71,7 @@ func NestedReplicas(v control.Verification) string {
 	if len(v.Nested) == 0 {
 		return ""
 	}
-	return control.Count(int64(len(v.Nested)), "nested subvolume")
+	return quantity.Count(int64(len(v.Nested)), "nested subvolume")
 }
 
 func warning(r control.RestoredShare) string {

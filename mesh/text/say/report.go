@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
@@ -29,7 +30,7 @@ func (s Style) Report(st control.Status, now time.Time) (headline string, lines 
 	if len(problems) == 0 {
 		lines = append(lines, "No open problems.")
 	} else {
-		headline += ", with " + control.Count(int64(len(problems)), "open problem")
+		headline += ", with " + quantity.Count(int64(len(problems)), "open problem")
 	}
 	for _, c := range problems {
 		lines = append(lines, "Problem: "+c.Text)
@@ -76,7 +77,7 @@ func (s Style) placeReport(st control.Status, p Place, now time.Time) string {
 	}
 	copies := "no copy yet"
 	if h.newestAge != nil {
-		copies = "newest copy " + control.Ago(time.Duration(*h.newestAge*float64(time.Second)))
+		copies = "newest copy " + quantity.Ago(time.Duration(*h.newestAge*float64(time.Second)))
 	}
 	if !h.oldest.IsZero() {
 		copies += ", oldest from " + s.Day(h.oldest)
@@ -87,8 +88,8 @@ func (s Style) placeReport(st control.Status, p Place, now time.Time) string {
 	}
 	checked := "not checked yet"
 	if !h.checked.IsZero() {
-		checked = "last checked " + control.Ago(now.Sub(h.checked))
+		checked = "last checked " + quantity.Ago(now.Sub(h.checked))
 	}
-	state := control.Count(p.Shares, "share") + ", " + p.Text
+	state := quantity.Count(p.Shares, "share") + ", " + p.Text
 	return glossary.Address(s.Owner, p.Name) + ": " + strings.Join([]string{state, copies, free, checked}, "; ")
 }

@@ -7,6 +7,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
 )
@@ -20,7 +22,7 @@ func (s Style) RestorePlan(p *control.RestorePlan) []string {
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	write := func(cells ...string) {
 		for i := range cells {
-			cells[i] = strings.ReplaceAll(control.Plain(cells[i]), "\t", " ")
+			cells[i] = strings.ReplaceAll(shell.Plain(cells[i]), "\t", " ")
 		}
 		_, _ = fmt.Fprintln(table, "  "+strings.Join(cells, "\t")) // a Builder does not fail
 	}
@@ -103,12 +105,12 @@ func (s Style) TestedPlace(p control.TestedPlace) string {
 
 // LastRecoveryTest continues the name of a place.
 func LastRecoveryTest(t control.LastRecoveryTest, now time.Time) string {
-	passed := "passed " + control.Ago(now.Sub(t.PassedAt))
+	passed := "passed " + quantity.Ago(now.Sub(t.PassedAt))
 	switch {
 	case t.FailedAt.IsZero():
 		return passed
 	case t.PassedAt.IsZero():
-		return "failed " + control.Ago(now.Sub(t.FailedAt))
+		return "failed " + quantity.Ago(now.Sub(t.FailedAt))
 	}
-	return "failed " + control.Ago(now.Sub(t.FailedAt)) + ", last " + passed
+	return "failed " + quantity.Ago(now.Sub(t.FailedAt)) + ", last " + passed
 }

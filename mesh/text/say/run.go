@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -71,7 +72,7 @@ func eta(r control.Run) string {
 	case left > 48*time.Hour:
 		return ">2d"
 	}
-	return control.Duration(left.Truncate(time.Second))
+	return quantity.Duration(left.Truncate(time.Second))
 }
 
 // Run describes the progress or result of a run. For a failed run it names the later run that caught up.
@@ -140,7 +141,7 @@ func (s Style) Streams(r control.Run) string {
 	text := fmt.Sprintf("meta %s out, %s in; data %s out", s.Units.Size(r.MetaOutBytes), s.Units.Size(r.MetaInBytes),
 		s.Units.Size(r.DataBytes))
 	if r.Lanes > 0 {
-		text += " over " + control.Count(int64(r.Lanes), strings.TrimSpace(r.LaneKind+" lane"))
+		text += " over " + quantity.Count(int64(r.Lanes), strings.TrimSpace(r.LaneKind+" lane"))
 	}
 	if ratio := compression(r); ratio != "" {
 		text += " (" + ratio + ")"
@@ -169,5 +170,5 @@ func LanesReason(r control.Run) string {
 	if r.LanesReplaced == 0 {
 		return r.LanesWhy
 	}
-	return r.LanesWhy + "; " + control.Count(int64(r.LanesReplaced), "lane") + " replaced"
+	return r.LanesWhy + "; " + quantity.Count(int64(r.LanesReplaced), "lane") + " replaced"
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/internal/quantity"
 )
 
 // Unknown stands for a value that is not known.
@@ -16,7 +16,7 @@ const Unknown = "-"
 
 // Style selects size units and a time zone. The zero value uses powers of 1024 and UTC.
 type Style struct {
-	Units control.Units
+	Units quantity.Units
 	Zone  *time.Location // nil: UTC
 
 	// Owner is the appliance whose owner reads the text. If it is set, places have the owner's names, and a nested subvolume
@@ -54,7 +54,7 @@ func Lasting(seconds *float64) string {
 	if seconds == nil {
 		return Unknown
 	}
-	return control.Duration(control.Seconds(*seconds))
+	return quantity.Duration(quantity.Seconds(*seconds))
 }
 
 // Offset formats how far another clock is ahead of ours: "+0.31s".
@@ -73,7 +73,7 @@ func Tally(n int, noun string, words []string) string {
 	if n == 0 {
 		return "no " + noun + "s"
 	}
-	return control.Count(int64(n), noun) + Prefixed(": ", Counts(words))
+	return quantity.Count(int64(n), noun) + Prefixed(": ", Counts(words))
 }
 
 // Counts counts each word, in order of first appearance: "1 ok, 2 late".

@@ -3,6 +3,7 @@ package say
 import (
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 )
@@ -36,12 +37,12 @@ func Pruning(p control.Pruning) string {
 	}
 	var places []string
 	if p.Source > 0 {
-		places = append(places, control.Count(p.Source, "snapshot")+" on the source")
+		places = append(places, quantity.Count(p.Source, "snapshot")+" on the source")
 	}
 	if p.Target == nil {
 		places = append(places, "an unknown number of snapshots on the target, which could not be asked")
 	} else if *p.Target > 0 {
-		places = append(places, control.Count(*p.Target, "snapshot")+" on the target")
+		places = append(places, quantity.Count(*p.Target, "snapshot")+" on the target")
 	}
 	return "The next run that finds a change deletes " + strings.Join(places, " and ") + "."
 }

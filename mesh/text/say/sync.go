@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
@@ -36,7 +37,7 @@ func (s Style) Synced(result control.Sync) []string {
 	var lines []string
 	for _, place := range places {
 		names := shareNames(s, shares[place], sharecount.OfSyncCopy)
-		count := control.Count(int64(len(names)), "share")
+		count := quantity.Count(int64(len(names)), "share")
 		switch {
 		case !result.Done:
 			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(names), place))

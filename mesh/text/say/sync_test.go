@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -11,7 +12,7 @@ func TestSynced_DoesNotCountAShareWhosePartFailed(t *testing.T) {
 	result := control.Sync{Done: true, Copies: []control.SyncCopy{
 		{Share: "docs", Place: "nas-b:tank"},
 		{Share: "photos", Place: "nas-b:tank"},
-		{Share: "photos/raw", PartOf: "photos", Place: "nas-b:tank", Error: control.Errorf(control.CodeNoSpace, "the pool is full.")},
+		{Share: "photos/raw", PartOf: "photos", Place: "nas-b:tank", Error: problem.Errorf(problem.CodeNoSpace, "the pool is full.")},
 		{Share: "photos/scans", PartOf: "photos", Place: "nas-b:tank"},
 		{Share: "photos", Place: "nas-c:tank"},
 		{Share: "photos/raw", PartOf: "photos", Place: "nas-c:tank"},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/sharecount"
@@ -39,7 +40,7 @@ func (s Style) Outlook(t control.Task, now time.Time) string {
 	if t.State == control.StateOK {
 		next = "next in "
 	}
-	next += control.Duration(max(0, t.NextAt.Sub(now)))
+	next += quantity.Duration(max(0, t.NextAt.Sub(now)))
 	if strings.Contains(text, next) {
 		return text
 	}
@@ -149,7 +150,7 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 		lines = append(lines, "not replicated: "+firstNames(v.WithoutTask))
 	}
 	if !v.RestoreTestedAt.IsZero() {
-		lines = append(lines, "last restore test "+control.Ago(now.Sub(v.RestoreTestedAt)))
+		lines = append(lines, "last restore test "+quantity.Ago(now.Sub(v.RestoreTestedAt)))
 	}
 	return lines
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -13,7 +14,7 @@ func Tidying(t control.Tidied) (facts []control.Fact) {
 		facts = append(facts, control.Fact{Name: "exclude", Text: "from policy " + strings.Join(t.Policies, ", ")})
 	}
 	if len(t.Tasks) > 0 {
-		facts = append(facts, control.Fact{Name: "archive", Text: control.Count(int64(len(t.Tasks)), "task") + ": " + someNames(t.Tasks)})
+		facts = append(facts, control.Fact{Name: "archive", Text: quantity.Count(int64(len(t.Tasks)), "task") + ": " + someNames(t.Tasks)})
 	}
 	for _, item := range t.Deleted {
 		text := Leftover(item)
@@ -45,11 +46,11 @@ func Leftover(item control.Leftover) string {
 	case item.Kind == control.LeftoverSnapshots && item.Snapshots == 0:
 		return "the local snapshots of " + item.Name
 	case item.Kind == control.LeftoverSnapshots:
-		return control.Count(item.Snapshots, "local snapshot") + " of " + item.Name
+		return quantity.Count(item.Snapshots, "local snapshot") + " of " + item.Name
 	case item.Snapshots == 0:
 		return "the copy of " + item.Name + " in " + place
 	default:
-		return "the copy of " + item.Name + " in " + place + ", with " + control.Count(item.Snapshots, "snapshot")
+		return "the copy of " + item.Name + " in " + place + ", with " + quantity.Count(item.Snapshots, "snapshot")
 	}
 }
 

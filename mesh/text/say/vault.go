@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -81,10 +82,10 @@ func (s Style) VaultCheck(vault string, c control.VaultCheck) string {
 	}
 	var repairs []string
 	if c.HarmedFiles > 0 {
-		repairs = append(repairs, "repaired "+control.Count(c.HarmedFiles, "missing or altered file"))
+		repairs = append(repairs, "repaired "+quantity.Count(c.HarmedFiles, "missing or altered file"))
 	}
 	if c.PutBackSnapshots > 0 {
-		repairs = append(repairs, "put back "+control.Count(c.PutBackSnapshots, "snapshot"))
+		repairs = append(repairs, "put back "+quantity.Count(c.PutBackSnapshots, "snapshot"))
 	}
 	return fmt.Sprintf("Vault %s is intact. Checked %s%s%s.", vault, extent, s.Size(" (%s read)", &c.ReadBytes),
 		Prefixed("; ", strings.Join(repairs, " and ")))

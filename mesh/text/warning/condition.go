@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -124,7 +125,7 @@ func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Cond
 	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
 		list = append(list, apiview.Condition("restore.untested", "", control.Degraded,
 			[]string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
-			"The last test restore was %s.", control.Ago(now.Sub(last))))
+			"The last test restore was %s.", quantity.Ago(now.Sub(last))))
 	}
 	return list
 }
@@ -135,7 +136,7 @@ func restoreTestFailed(test state.RestoreTest) []control.Condition {
 		return nil
 	}
 	return []control.Condition{apiview.Condition("restore.test_failed", "", control.Degraded, []string{"sudo btrmesh file test"},
-		"the copy on %s failed the test restore of %s. Repair that copy there, and repeat the test.", test.Location, control.Plain(test.Path))}
+		"the copy on %s failed the test restore of %s. Repair that copy there, and repeat the test.", test.Location, shell.Plain(test.Path))}
 }
 
 // restoreTests reports a failed test restore, and reminds the operator to test a restore.
@@ -175,7 +176,7 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 		away := apiview.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)},
 			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
-			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
+			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, quantity.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
 		}
 		if p.Receives > 0 && !p.LastSeenAt.IsZero() && now.Sub(p.LastSeenAt) >= minReinstallTime {
 			away.Hints = append(away.Hints, step.InviteSuccessor(p.Name).Intro("if it is lost or was reinstalled").String())
@@ -184,7 +185,7 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 	}
 	if p.ClockOffsetSeconds != nil && math.Abs(*p.ClockOffsetSeconds) >= maxClockOffset.Seconds() {
 		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
-		by := control.Duration(control.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
+		by := quantity.Duration(quantity.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
 		list = append(list, apiview.Condition("clock.differs", p.Name, control.Degraded,
 			[]string{"timedatectl", "on " + p.Name + ": timedatectl"},
 			"The clock of %s is %s %s this appliance's clock.", p.Name, by, how))

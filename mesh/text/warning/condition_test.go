@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
@@ -119,7 +120,7 @@ func TestFolders_NamesPlainDirectories(t *testing.T) {
 		}
 	}
 	names := DataFolders("tank", pool, btrfs.Folders(pool), []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"}, nil)
-	got := Folders("tank", pool, names, func(string) *control.Error { return nil })
+	got := Folders("tank", pool, names, func(string) *problem.Error { return nil })
 	if len(got) != 1 || got[0].Text != "these folders are not subvolumes and cannot be replicated: Scans (pool tank)." {
 		t.Errorf("%+v", got)
 	}

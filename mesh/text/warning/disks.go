@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -92,7 +93,7 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 		holder := svc.Peers.NameOf(d.Holder)
 		history := "has never been updated"
 		if !d.AsOf.IsZero() {
-			history = "was last updated " + control.Ago(now.Sub(d.AsOf))
+			history = "was last updated " + quantity.Ago(now.Sub(d.AsOf))
 		}
 		source := d.Tasks[0].Share.Appliance
 		action := "plug it in and mount it"

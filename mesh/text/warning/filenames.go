@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -49,12 +50,12 @@ func describeTraces(scope control.Scope) string {
 	if t == nil {
 		return ""
 	}
-	folder := control.Plain(strings.TrimSuffix(scope.Alarm.Share+"/"+t.Folder, "/"))
+	folder := shell.Plain(strings.TrimSuffix(scope.Alarm.Share+"/"+t.Folder, "/"))
 	switch {
 	case len(t.Examples) > 0:
 		var names []string
 		for _, example := range t.Examples {
-			names = append(names, control.Plain(strings.TrimPrefix(example, t.Folder+"/")))
+			names = append(names, shell.Plain(strings.TrimPrefix(example, t.Folder+"/")))
 		}
 		return " The unreadable files in " + folder + " include " + strings.Join(names, ", ") + ". Their owner is " + t.Owner + "."
 	case t.Folder != "" && t.Confined:

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/hosting"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/vault/host"
@@ -32,7 +32,7 @@ func unavailableGuest(g hosting.Guest) control.Condition {
 	}
 	if !errors.Is(g.Problem, host.ErrNotThere) {
 		return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo dmesg | tail", end},
-			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, control.Plain(g.Problem.Error()))
+			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, shell.Plain(g.Problem.Error()))
 	}
 	end = step.Command(shell.Command("sudo btrmesh guest end %s", g.Name)).AsLastResort().String()
 	hostAgain := shell.Command("if the disk was replaced: sudo btrmesh vault host %s --quota %s --min-keep %s",

@@ -41,7 +41,7 @@ func describeFailedHook(f state.FailedHook, share string) string {
 	if f.Output != "" {
 		text += fmt.Sprintf(" (%q)", f.Output)
 	}
-	return control.Plain(text)
+	return shell.Plain(text)
 }
 
 // MentionFailedHooks returns a sentence for each share of the tasks whose last after-snapshot hook has failed.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
@@ -62,14 +63,14 @@ func DataFolders(pool, path string, names, vaults []string, tasks []control.Task
 
 // Folders returns a note about plain directories at the top of a pool, which cannot be replicated. refusal returns why a folder
 // cannot be converted, or nil.
-func Folders(pool, path string, names []string, refusal func(dir string) *control.Error) []control.Condition {
+func Folders(pool, path string, names []string, refusal func(dir string) *problem.Error) []control.Condition {
 	if len(names) == 0 {
 		return nil
 	}
 	note := apiview.Condition(CodeFolders, pool, control.Note, nil,
 		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)
 	note.Scope.Evidence = note.Text
-	var first *control.Error
+	var first *problem.Error
 	for _, name := range names[:min(len(names), maxCheckedFolders)] {
 		dir := filepath.Join(path, name)
 		refused := refusal(dir)
@@ -79,7 +80,7 @@ func Folders(pool, path string, names []string, refusal func(dir string) *contro
 		}
 		first = cmp.Or(first, refused)
 	}
-	note.Text += " " + control.Plain(first.Msg)
+	note.Text += " " + shell.Plain(first.Msg)
 	note.Hints = append(slices.Clone(first.Hints),
 		shell.Command("sudo btrmesh notice dismiss %s %s  # if the files need no copy; otherwise move them into a share", CodeFolders, pool))
 	return []control.Condition{note}

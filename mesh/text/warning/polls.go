@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -67,7 +68,7 @@ func (p *polls) withFailure(list []control.Condition, now time.Time) []control.C
 	if p.err != nil {
 		reason = strings.TrimSuffix(strings.Join(strings.Fields(p.err.Error()), " "), ".")
 	}
-	duration := control.Duration(now.Sub(p.tryingSince).Round(time.Minute))
+	duration := quantity.Duration(now.Sub(p.tryingSince).Round(time.Minute))
 	failure := control.Condition{
 		Code: codeMonitorFailed, Level: control.Critical, Since: p.tryingDate,
 		Text:  fmt.Sprintf("the shares have not been checked for %s, so new problems go unnoticed: %s.", duration, reason),

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -74,7 +75,7 @@ func (svc *Service) withShortage(list []control.Condition, v pools.View, h btrfs
 	i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == codeLowSpace })
 	if i < 0 {
 		return append(list, apiview.Condition(codeLowSpace, v.Name, control.Degraded, hints,
-			"pool %s has %s free, and needs about %s more to receive a waiting run.", v.Name, control.Size(h.Free), control.Size(missing)))
+			"pool %s has %s free, and needs about %s more to receive a waiting run.", v.Name, quantity.Size(h.Free), quantity.Size(missing)))
 	}
 	list[i].Hints = append(hints, list[i].Hints...)
 	return list
@@ -163,11 +164,11 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 			shell.Command("if that finds no space, add any disk until it is done, and remove it again: "+
 				"sudo btrfs device add DEVICE %s", path),
 		},
-			"pool %s is out of metadata space, although %s are free for data.", pool, control.Size(h.Data)))
+			"pool %s is out of metadata space, although %s are free for data.", pool, quantity.Size(h.Data)))
 	case h.Free < least:
 		list = append(list, apiview.Condition(codeLowSpace, pool, control.Degraded,
 			[]string{shell.Command("sudo btrfs filesystem usage %s", path)},
-			"pool %s has %s free; nothing is received into its last %d%%.", pool, control.Size(h.Free), pools.ReservePercent))
+			"pool %s has %s free; nothing is received into its last %d%%.", pool, quantity.Size(h.Free), pools.ReservePercent))
 	}
 	if h.BalancePaused {
 		return append(list, apiview.Condition("pool.balance_paused", pool, control.Degraded,

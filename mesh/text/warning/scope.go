@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -38,9 +39,9 @@ var (
 // placeErrors are the errors of a run that concern its place rather than its share. The empty code stands
 // for a task that is only late.
 var placeErrors = []string{
-	"", control.CodeNoSpace, control.CodeQuotaExceeded, control.CodeNotGranted, control.CodePoolNotFound, control.CodePoolAbsent,
-	control.CodePeerRemoved, control.CodePeerUnreachable, control.CodeConnectionLost, control.CodeServiceOff,
-	control.CodeProtocolMismatch,
+	"", problem.CodeNoSpace, problem.CodeQuotaExceeded, problem.CodeNotGranted, problem.CodePoolNotFound, problem.CodePoolAbsent,
+	problem.CodePeerRemoved, problem.CodePeerUnreachable, problem.CodeConnectionLost, problem.CodeServiceOff,
+	problem.CodeProtocolMismatch,
 }
 
 // obstacle returns the index of the condition that keeps t from working, or -1. isFull reports whether a lack
@@ -77,8 +78,8 @@ func (svc *Service) scopeTasks(list []control.Condition, inv *inventory.Inventor
 	for _, t := range seq.Filter(tasks, func(t control.Task) bool { return t.Enabled }) {
 		entry := entries[t.Name]
 		root := -1
-		if t.State != control.StateRefused || t.Code == control.CodeNoSpace {
-			isFullHere := t.Code == control.CodeNoSpace && (entry.Target == svc.Me || svc.lacksSpaceOnSource(t))
+		if t.State != control.StateRefused || t.Code == problem.CodeNoSpace {
+			isFullHere := t.Code == problem.CodeNoSpace && (entry.Target == svc.Me || svc.lacksSpaceOnSource(t))
 			root = svc.obstacle(list, entry, isFullHere)
 		}
 		if root >= 0 {
@@ -145,7 +146,7 @@ func (svc *Service) taskScope(t control.Task, entry inventory.Task) control.Scop
 
 // lacksSpaceOnSource reports whether the failed run of t found no room for its snapshot.
 func (svc *Service) lacksSpaceOnSource(t control.Task) bool {
-	if t.Code != control.CodeNoSpace && t.Code != control.CodeQuotaExceeded {
+	if t.Code != problem.CodeNoSpace && t.Code != problem.CodeQuotaExceeded {
 		return false
 	}
 	var number uint64

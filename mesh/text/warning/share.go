@@ -91,7 +91,7 @@ func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) c
 	warning.Hints = append(warning.Hints, accept, remove)
 	// A dismissal lasts until the text changes, and must not cover the snapshots of later runs.
 	if c.SnapshotName != "" {
-		warning.Text += " Its newest snapshot is " + control.Plain(c.SnapshotName) + "."
+		warning.Text += " Its newest snapshot is " + shell.Plain(c.SnapshotName) + "."
 	}
 	warning.Scope.CommonHints = []string{
 		"btrmesh status --check  # shows the commands for each copy",

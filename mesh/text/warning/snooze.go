@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -54,7 +55,7 @@ func (svc *Service) Snooze(s state.Snooze, dry bool) ([]control.Snooze, error) {
 		}
 		others := slices.DeleteFunc(svc.lasting(me.Snoozes), s.HasSameSubject)
 		if len(others) >= maxSnoozes {
-			return control.Usage("at most %d snoozes can be active.", maxSnoozes).Hint("btrmesh alert list")
+			return problem.Usage("at most %d snoozes can be active.", maxSnoozes).Hint("btrmesh alert list")
 		}
 		me.Snoozes = slices.Concat(others, []state.Snooze{s})
 		return tx.PutAppliance(me)

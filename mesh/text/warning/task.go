@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -86,7 +87,7 @@ func withEffects(c control.Condition, effects []control.Condition) control.Condi
 		}
 	}
 	if more := len(effects) - maxEffects; more > 0 {
-		text = append(text, control.Count(int64(more), "more task")+" affected")
+		text = append(text, quantity.Count(int64(more), "more task")+" affected")
 	}
 	c.Text = strings.Join(text, "; ") + "."
 	return c
@@ -114,7 +115,7 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 	}
 	if lateness != health.OK {
 		c.Text = fmt.Sprintf("%s is late (lag %s, interval %s)", t.Name,
-			control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), input.SecondsText(t.EverySeconds))
+			quantity.Duration(quantity.Seconds(*t.LagSeconds).Round(time.Second)), input.SecondsText(t.EverySeconds))
 	}
 	switch {
 	case !t.Enabled:

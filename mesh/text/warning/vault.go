@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/fail"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/mesh/text/apiview"
@@ -49,7 +51,7 @@ func BrokenVault(broken vaultpool.Broken) control.Condition {
 	addAgain := shell.Command("sudo btrmesh vault add %s LOCATION", broken.Name)
 	hints := step.Append([]string{addAgain}, step.ForgetVault(broken.Name))
 	return apiview.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, hints,
-		"the local settings of vault %s cannot be read: %s.", broken.Name, control.Plain(broken.Err.Error()))
+		"the local settings of vault %s cannot be read: %s.", broken.Name, shell.Plain(broken.Err.Error()))
 }
 
 // VaultConditions reports the problems of one vault.
@@ -125,7 +127,7 @@ func (svc *Service) vaultOnSource(v *vaultpool.Vault) []control.Condition {
 	}
 	return []control.Condition{apiview.Condition(codeVaultOnSource, pool.Name, control.Degraded, hints,
 		"vault %s does not count as a copy of the shares in pool %s, because %s is in that pool too.",
-		v.Name(), tasks[i].PoolName, control.Plain(pool.Path))}
+		v.Name(), tasks[i].PoolName, shell.Plain(pool.Path))}
 }
 
 // copiesToOwnDisk reports whether t is a running local task whose vault is on the file system of its share.
@@ -167,19 +169,19 @@ func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
 
 // retryHints returns the remedies for a failure, followed by the command that repeats the work.
 func retryHints(failure error, retry string) []string {
-	remedies := seq.Filter(control.AsError(failure).Hints, func(hint string) bool { return hint != retry })
+	remedies := seq.Filter(problem.AsError(failure).Hints, func(hint string) bool { return hint != retry })
 	return append(remedies, retry)
 }
 
-func reasonOf(err error) string { return strings.TrimSuffix(control.AsError(err).Msg, ".") }
+func reasonOf(err error) string { return strings.TrimSuffix(problem.AsError(err).Msg, ".") }
 
 func describeHarm(vault string, harm vaultpool.Harm) string {
 	var losses []string
 	if harm.Files > 0 {
-		losses = append(losses, control.Count(int64(harm.Files), "missing or altered file"))
+		losses = append(losses, quantity.Count(int64(harm.Files), "missing or altered file"))
 	}
 	if harm.LostSnapshots > 0 {
-		losses = append(losses, control.Count(int64(harm.LostSnapshots), "lost snapshot"))
+		losses = append(losses, quantity.Count(int64(harm.LostSnapshots), "lost snapshot"))
 	}
 	return fmt.Sprintf("a check of vault %s found %s; whatever the shares still have is uploaded again", vault, strings.Join(losses, " and "))
 }

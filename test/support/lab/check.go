@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/distro"
@@ -47,7 +48,7 @@ func WantShares(want string, appliances ...*Appliance) {
 				states = append(states, p.State)
 			}
 			allSafe := !slices.ContainsFunc(states, func(s string) bool { return s != "safe" })
-			return err == nil && strings.Join(states, " ") == want && allSafe == (st.Value.Exit() == control.ExitOK)
+			return err == nil && strings.Join(states, " ") == want && allSafe == (st.Value.Exit() == problem.ExitOK)
 		})
 	}
 }

@@ -20,10 +20,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/platform"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
@@ -298,10 +298,10 @@ func (m *Member) Start() {
 // Fault returns a fault that fails the next call of op with EIO.
 func Fault(op btrfstest.Op) btrfstest.Fault { return btrfstest.Fault{Op: op, Err: syscall.EIO} }
 
-// WantCode checks that err is a *control.Error with the given code.
+// WantCode checks that err is a *problem.Error with the given code.
 func WantCode(t *testing.T, err error, code string) {
 	t.Helper()
-	if e, ok := errors.AsType[*control.Error](err); !ok || e.Code != code {
+	if e, ok := errors.AsType[*problem.Error](err); !ok || e.Code != code {
 		t.Errorf("error is %v, want %s", err, code)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -69,17 +71,17 @@ func WantError(t *testing.T, err error, code string, words ...string) {
 	t.Helper()
 	WantCode(t, err, code)
 	for _, word := range words {
-		if err != nil && !strings.Contains(control.AsError(err).Text(), word) {
-			t.Errorf("the error lacks %q:\n%s", word, control.AsError(err).Text())
+		if err != nil && !strings.Contains(problem.AsError(err).Text(), word) {
+			t.Errorf("the error lacks %q:\n%s", word, problem.AsError(err).Text())
 		}
 	}
 }
 
 // RestoredFile returns the content that a restore of one file reads.
-func (m *Member) RestoredFile(req control.RestoreFile) (string, error) {
+func (m *Member) RestoredFile(req fileapi.RestoreFile) (string, error) {
 	var content strings.Builder
-	download := control.DownloadFile{Path: req.Path, At: req.At, NoLimit: req.NoLimit}
-	err := m.DownloadFile(m.Ctx(), download, func(control.Attachment) io.Writer { return &content })
+	download := fileapi.DownloadFile{Path: req.Path, At: req.At, NoLimit: req.NoLimit}
+	err := m.DownloadFile(m.Ctx(), download, func(fileapi.Attachment) io.Writer { return &content })
 	return content.String(), err
 }
 
@@ -94,7 +96,7 @@ func LastOf(last *control.ShareOperation) func(control.ShareOperation) error {
 // TryRollback returns the end of a rollback, with any refusal as its error.
 func (m *Member) TryRollback(req control.Rollback) (last control.ShareOperation) {
 	if err := m.Rollback(m.Ctx(), req, LastOf(&last)); err != nil {
-		last.Error = control.AsError(err)
+		last.Error = problem.AsError(err)
 	}
 	return last
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -77,7 +78,7 @@ func WantProtection(want string, members ...*Member) {
 		}
 		notSafe := slices.ContainsFunc(states, func(s string) bool { return s != control.ShareSafe })
 		atRisk := slices.ContainsFunc(states, func(s string) bool { return s != control.ShareSafe && s != control.ShareAway })
-		minExit := map[string]int{control.Degraded: control.ExitDegraded, control.Critical: control.ExitCritical}[st.Verdict.Level]
+		minExit := map[string]int{control.Degraded: problem.ExitDegraded, control.Critical: problem.ExitCritical}[st.Verdict.Level]
 		if text, err := m.Daemon.Metrics.Text(m.Ctx()); err != nil || notSafe != regexp.MustCompile(`btrmesh_share_safe\{.*\} 0`).MatchString(text) {
 			m.T.Errorf("%s: the metrics disagree with %q: %v", m.Name, states, err)
 		}

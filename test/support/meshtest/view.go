@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/state"
@@ -190,7 +191,7 @@ func (m *Member) WantLate(task, level, cause string) {
 	m.T.Helper()
 	shown := m.Shown(task)
 	late := fmt.Sprintf("; %s is late (lag %s, interval %s).",
-		task, control.Duration(control.Seconds(*shown.LagSeconds).Round(time.Second)), input.SecondsText(shown.EverySeconds))
+		task, quantity.Duration(quantity.Seconds(*shown.LagSeconds).Round(time.Second)), input.SecondsText(shown.EverySeconds))
 	list := m.Overview().Warnings
 	if len(list) != 1 || list[0].Level != level || !strings.HasPrefix(list[0].Text, cause) ||
 		!strings.HasSuffix(list[0].Text, late) {

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"regexp"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -19,7 +20,7 @@ func call[Req, Resp any](ctx context.Context, n *node, route control.Route[Req, 
 	var answer struct {
 		Item  Resp
 		Items json.RawMessage
-		control.Error
+		problem.Error
 	}
 	body, err := json.Marshal(req)
 	if err != nil {
@@ -74,7 +75,7 @@ func onShare[Req, Resp any](route control.Route[Req, Resp]) control.Route[Req, R
 }
 
 func hasCode(err error, code string) bool {
-	e, ok := errors.AsType[*control.Error](err)
+	e, ok := errors.AsType[*problem.Error](err)
 	return ok && e.Code == code
 }
 

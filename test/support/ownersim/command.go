@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -122,7 +123,7 @@ func (s *sim) run(n *node, words ...string) error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), commandTimeout)
 	defer cancel()
 	err := s.runIn(ctx, n, words...)
-	if _, refused := errors.AsType[*control.Error](err); !refused {
+	if _, refused := errors.AsType[*problem.Error](err); !refused {
 		s.must(err)
 	}
 	return err
@@ -139,7 +140,7 @@ func (s *sim) runIn(ctx context.Context, n *node, words ...string) error {
 	if err != nil {
 		s.note(n, "  failed: %v", err)
 	}
-	if refused, ok := errors.AsType[*control.Error](err); ok {
+	if refused, ok := errors.AsType[*problem.Error](err); ok {
 		s.refusal = &refusal{n, words, refused}
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -121,7 +122,7 @@ func (s *sim) execRestore(ctx context.Context, c command) error {
 	const kept = "newer work"
 	dir := s.t.TempDir()
 	s.must(os.WriteFile(filepath.Join(dir, payloadFile), []byte(kept), 0o600))
-	req := control.RestoreFile{Path: c.object, To: dir, Missing: true, Undoable: true}
+	req := fileapi.RestoreFile{Path: c.object, To: dir, Missing: true, Undoable: true}
 	if _, err := call(ctx, c.on, control.RouteFileRestore, "", req); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package ownersim
 import (
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -16,7 +17,7 @@ func (s *sim) manageAlerts() bool {
 	s.must(err)
 
 	st := s.status(s.at)
-	if atRisk := st.Verdict.Level == control.Degraded || st.Verdict.Level == control.Critical; atRisk && st.Exit() == control.ExitOK {
+	if atRisk := st.Verdict.Level == control.Degraded || st.Verdict.Level == control.Critical; atRisk && st.Exit() == problem.ExitOK {
 		s.fail("a snooze hides a problem: %s", describe(st))
 	}
 	for _, w := range st.Warnings {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -98,7 +99,7 @@ func (s *sim) execVerify(ctx context.Context, c command) error {
 	sourceRotten := s.hasRottenOriginal(s.disks, head)
 	req := control.VerifyReplica{Deep: c.deep, VerifyScope: control.VerifyScope{NoNested: true}} // the oracle judges one replica
 	err := outcome(call(ctx, c.on, control.RouteReplicaVerify, c.object, req))
-	damaged := hasCode(err, control.CodeReplicaDamaged)
+	damaged := hasCode(err, problem.CodeReplicaDamaged)
 	if damaged {
 		s.suspectAll(history)
 	}

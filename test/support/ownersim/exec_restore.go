@@ -9,11 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
-func (c *command) tolerance() control.Tolerance {
-	return control.Tolerance{AllowMissing: c.allowMissing, SkipDamaged: c.skipDamaged}
+func (c *command) tolerance() fileapi.Tolerance {
+	return fileapi.Tolerance{AllowMissing: c.allowMissing, SkipDamaged: c.skipDamaged}
 }
 
 func (s *sim) execRestoreTask(ctx context.Context, c command) error {
@@ -61,7 +63,7 @@ func (s *sim) restore(c command, name string, candidates volumes, do func() erro
 	isNewName := !s.names[name] // so no task can follow it
 	c.on.restores[name] = restoration{candidates: candidates, newest: c.snapshot == "", allowMissing: c.allowMissing}
 	err := do()
-	incomplete := hasCode(err, control.CodeRestoreIncomplete) // the share exists, and the error names its flaw
+	incomplete := hasCode(err, problem.CodeRestoreIncomplete) // the share exists, and the error names its flaw
 	if err != nil && !incomplete {
 		return volume{}, err
 	}
@@ -160,7 +162,7 @@ func (s *sim) fetchFile(ctx context.Context, c command) ([]byte, error) {
 		return send(ctx, c.on, control.RouteFileDownload.Method, control.RouteFileDownload.Path+"?"+query, nil)
 	}
 	to := filepath.Join(s.t.TempDir(), labelFile)
-	if _, err := call(ctx, c.on, control.RouteFileRestore, "", control.RestoreFile{Path: c.object, To: to}); err != nil {
+	if _, err := call(ctx, c.on, control.RouteFileRestore, "", fileapi.RestoreFile{Path: c.object, To: to}); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(to)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -17,7 +18,7 @@ func (s *sim) revert(n *node, r *reversion, do func() (control.ShareOperation, e
 	}
 	result, err := do()
 	err = outcome(result.Operation, err)
-	_, isRefused := errors.AsType[*control.Error](err)
+	_, isRefused := errors.AsType[*problem.Error](err)
 	isHalfWay := slices.ContainsFunc(result.Shares, func(c control.ShareChange) bool { return c.Error != nil && isResumable(c.Error) })
 	if err != nil && (!isRefused || isHalfWay || s.killing) {
 		n.reversion.interrupted = true
@@ -27,7 +28,7 @@ func (s *sim) revert(n *node, r *reversion, do func() (control.ShareOperation, e
 	return err
 }
 
-func isResumable(e *control.Error) bool {
+func isResumable(e *problem.Error) bool {
 	return slices.ContainsFunc(e.Hints, func(hint string) bool { return strings.HasSuffix(hint, " --resume") })
 }
 

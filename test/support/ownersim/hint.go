@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -14,7 +15,7 @@ import (
 type refusal struct {
 	on    *node
 	words []string
-	err   *control.Error
+	err   *problem.Error
 }
 
 // pasteWarning pastes the first hint of a status. Unless the hint only
@@ -99,7 +100,7 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 	}
 	s.Tally.add("hint: " + c.verb)
 	err = s.run(n, words...)
-	if c.skipDamaged && hasCode(err, control.CodeRestoreIncomplete) {
+	if c.skipDamaged && hasCode(err, problem.CodeRestoreIncomplete) {
 		return c, true
 	}
 	if s.Virtual && c.skipDamaged && err != nil && isBeyondSimulatedSalvage(err) {
@@ -129,8 +130,8 @@ func isBeyondSimulatedSalvage(err error) bool {
 
 // leadsOn reports whether a hint failed because of a second problem, for which the error has another hint.
 func leadsOn(err error, hint string) bool {
-	e := control.AsError(err)
-	misaddressed := e.Exit == control.ExitNotFound || e.Code == control.CodeAmbiguous
+	e := problem.AsError(err)
+	misaddressed := e.Exit == problem.ExitNotFound || e.Code == problem.CodeAmbiguous
 	return !misaddressed && len(e.Hints) > 0 && e.Hints[0] != hint
 }
 

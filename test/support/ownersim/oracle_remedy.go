@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 )
@@ -45,7 +46,7 @@ func (s *sim) enlargePlaces() {
 
 // failingTasks returns the tasks of the episode's appliance whose place has refused their run as too large.
 func (s *sim) failingTasks() []control.Task {
-	return filter(s.listTasks(s.at), func(t control.Task) bool { return t.Code == control.CodeNoSpace })
+	return filter(s.listTasks(s.at), func(t control.Task) bool { return t.Code == problem.CodeNoSpace })
 }
 
 // costlyHint matches a command that deletes or shortens history, with the appliance on which it runs.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
@@ -37,7 +39,7 @@ func (s *sim) checkStatus(st control.Status) error {
 		}
 	}
 	alarming := st.Verdict.Level == control.Degraded || st.Verdict.Level == control.Critical
-	understated := st.Exit() == control.ExitOK || (st.Verdict.Level == control.Critical && st.Exit() != control.ExitCritical)
+	understated := st.Exit() == problem.ExitOK || (st.Verdict.Level == control.Critical && st.Exit() != problem.ExitCritical)
 	if atRisk != alarming || (atRisk && understated) {
 		errs = append(errs, errors.New("the headline or exit code disagrees with the shares"))
 	}
@@ -77,7 +79,7 @@ func (s *sim) checkCopies(p control.Protection) error {
 		if !exists || s.shareOf(head) != p.ShareUUID || !s.intact(head) || head.isLocked() {
 			return fmt.Errorf("a copy is shown as intact and is not: %s on %s", c.Replica, c.Appliance)
 		}
-		if c.AgeSeconds != nil && s.staleFor(head) > control.Seconds(*c.AgeSeconds)+s.Patience {
+		if c.AgeSeconds != nil && s.staleFor(head) > quantity.Seconds(*c.AgeSeconds)+s.Patience {
 			return fmt.Errorf("a copy is older than shown: %s, stale for %s", head, s.staleFor(head))
 		}
 	}

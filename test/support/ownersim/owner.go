@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -380,7 +381,7 @@ func (s *sim) deleteSnapshot() bool {
 	if !ok {
 		return false
 	}
-	if err := s.run(v.on, "snapshot", "delete", subject, v.snapshotName()); !hasCode(err, control.CodeSnapshotProtected) {
+	if err := s.run(v.on, "snapshot", "delete", subject, v.snapshotName()); !hasCode(err, problem.CodeSnapshotProtected) {
 		s.must(err)
 	}
 	s.refusal = nil

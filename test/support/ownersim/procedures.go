@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
 
@@ -105,7 +106,7 @@ func (s *sim) complete(n *node, creates string, words ...string) {
 	s.settle()
 	share, finished := s.disks.share(n, creates)
 	err := s.run(n, words...)
-	if finished && (hasCode(err, control.CodeShareExists) || hasCode(err, control.CodeReplicaPromoted)) {
+	if finished && (hasCode(err, problem.CodeShareExists) || hasCode(err, problem.CodeReplicaPromoted)) {
 		for _, v := range s.disks.tree(share) {
 			s.spare[v.UUID] = true
 			s.forsake(v.family)

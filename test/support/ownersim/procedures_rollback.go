@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 )
@@ -156,7 +157,7 @@ func (s *sim) stopHalfWay(words ...string) {
 	oneFile := int64(len(content{}.bytes(labelFile)))
 	for _, bytes := range []int64{oneFile, 1}[:1+s.random.IntN(2)] {
 		disk.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Err: syscall.ENOSPC, Bytes: bytes})
-		if err := s.run(s.at, words...); !hasCode(err, control.CodeRestoreIncomplete) {
+		if err := s.run(s.at, words...); !hasCode(err, problem.CodeRestoreIncomplete) {
 			s.fail("a %s that ran out of space ended with %v", words[0], err)
 		}
 		s.runTasks()

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -17,7 +18,7 @@ func (s *sim) testRestore() bool {
 	}
 	s.rehearseRecovery()
 	s.note(s.at, "test a restore of %s", share.Path)
-	req := control.TestRestore{Path: path.Join(share.Path, labelFile), To: s.t.TempDir(), Dry: control.Dry{DryRun: s.Virtual}}
+	req := fileapi.TestRestore{Path: path.Join(share.Path, labelFile), To: s.t.TempDir(), DryRun: s.Virtual}
 	test, err := call(s.t.Context(), s.at, control.RouteFileTest, "", req)
 	s.must(err)
 	if test.TakenAt.IsZero() || path.Dir(test.To) != req.To {

@@ -1,0 +1,16 @@
+package fileapi
+
+import "slices"
+
+// FileRestores is the result of several restores, which may have ended early.
+type FileRestores struct {
+	Restored   []FileRestore
+	Existing   []string     // requested paths that exist and were not overwritten
+	Unfinished *FileRestore // the last progress of a restore that began and then failed or was cancelled
+}
+
+// CanUndo reports whether a snapshot holds files that were overwritten.
+func (r FileRestores) CanUndo() bool {
+	isSaved := func(one FileRestore) bool { return one.SavedSnapshot != "" && !one.MissingOnly }
+	return slices.ContainsFunc(r.Restored, isSaved) || (r.Unfinished != nil && isSaved(*r.Unfinished))
+}

@@ -1,0 +1,62 @@
+package fail
+
+import (
+	"time"
+
+	"btrmesh/internal/problem"
+)
+
+// NotPromoted reports that a command needs a promoted replica.
+func NotPromoted(replica string) *problem.Error {
+	return problem.Fail(problem.CodeNotPromoted, "replica", replica)
+}
+
+// SnapshotModified reports that the newest snapshot changed after it was received.
+func SnapshotModified(replica, snapshot, reason, hint string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaDamaged,
+		"replica", replica, "snapshot", snapshot, "why", reason, "cures", hint)
+}
+
+// ReplicaDiffers reports the differences that a verification found and the disks at fault.
+func ReplicaDiffers(replica, source, snapshot, count string, found, fault, hints, fileHints []string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaDamaged,
+		"replica", replica, "source", source, "snapshot", snapshot, "count", count, "found", found, "fault", fault, "cures", hints,
+		"file_hints", fileHints)
+}
+
+// ReplicaRelayed reports that a task relays a replica that was to be deleted.
+func ReplicaRelayed(replica, target, task string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaNeeded, "replica", replica, "onward", target, "task", task)
+}
+
+// ReplicaIsParent reports that a promoted share needs a replica for an incremental failback.
+func ReplicaIsParent(replica, share, source string, every uint32) *problem.Error {
+	return problem.Fail(problem.CodeReplicaNeeded,
+		"replica", replica, "promoted", share, "home", source, "every", every)
+}
+
+// SourceUnreachable reports that a source cannot confirm that it has stopped writing a replica.
+func SourceUnreachable(replica, source string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaNeeded, "replica", replica, "silent", source)
+}
+
+// ReplicaInUse reports that a task writes a replica that was to be deleted.
+func ReplicaInUse(replica, source, task string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaNeeded, "replica", replica, "source", source, "task", task)
+}
+
+// ReplicaNotFound reports an unknown replica. near is a similar name, if any.
+func ReplicaNotFound(replica, near string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaNotFound, "replica", replica, "near", near)
+}
+
+// AlreadyPromoted reports a second promotion of a replica.
+func AlreadyPromoted(replica string, since time.Time, share string, every uint32) *problem.Error {
+	return problem.Fail(problem.CodeReplicaPromoted, "replica", replica, "since", since, "share", share, "every", every)
+}
+
+// RepairUnsupported reports that the source of a damaged replica is too old to take part in a repair.
+func RepairUnsupported(replica, source, hint string) *problem.Error {
+	return problem.Errorf(problem.CodeProtocolMismatch,
+		"%s is damaged, and btrmesh on %s is too old to repair it. Upgrade it, or send a full copy.", replica, source).Hint(hint)
+}
