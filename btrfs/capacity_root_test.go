@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/mkfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 // raidPool mounts a pool on sparse disks with the given sizes in GiB.
@@ -22,15 +23,15 @@ func raidPool(t *testing.T, profile string, sizes []int64) *btrfs.Pool {
 	var devices []string
 	for _, size := range sizes {
 		file := filepath.Join(t.TempDir(), "disk")
-		must(t, os.WriteFile(file, nil, 0o600))
-		must(t, os.Truncate(file, size<<30))
+		pooltest.Must(t, os.WriteFile(file, nil, 0o600))
+		pooltest.Must(t, os.Truncate(file, size<<30))
 		devices = append(devices, btrfstest.Attach(t, file))
 	}
-	must(t, mkfs.Btrfs(append([]string{"--nodiscard", "--data", profile}, devices...)...))
+	pooltest.Must(t, mkfs.Btrfs(append([]string{"--nodiscard", "--data", profile}, devices...)...))
 	dir := t.TempDir()
-	must(t, unix.Mount(devices[0], dir, "btrfs", 0, "nodiscard,device="+strings.Join(devices, ",device=")))
-	t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
-	return openPool(t, dir)
+	pooltest.Must(t, unix.Mount(devices[0], dir, "btrfs", 0, "nodiscard,device="+strings.Join(devices, ",device=")))
+	t.Cleanup(func() { pooltest.Must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
+	return pooltest.OpenPool(t, dir)
 }
 
 //test:full
@@ -53,9 +54,9 @@ func TestSpace_MatchesWhatFits(t *testing.T) {
 		t.Run(fmt.Sprint(c.profile, c.sizes), func(t *testing.T) {
 			p := raidPool(t, c.profile, c.sizes)
 			space, err := p.Space()
-			must(t, err)
+			pooltest.Must(t, err)
 			file, err := os.Create(p.Path() + "/filler")
-			must(t, err)
+			pooltest.Must(t, err)
 			const step = 512 << 20
 			var fits int64
 			for err == nil {
@@ -63,8 +64,8 @@ func TestSpace_MatchesWhatFits(t *testing.T) {
 					fits += step
 				}
 			}
-			wantError(t, err, unix.ENOSPC)
-			must(t, file.Close())
+			pooltest.WantError(t, err, unix.ENOSPC)
+			pooltest.Must(t, file.Close())
 			for name, got := range map[string]uint64{"Total": space.Total, "Free": space.Free} {
 				if ratio := float64(got) / float64(fits); ratio < 0.96 || ratio > 1.04 {
 					t.Errorf("%s = %d GiB, but %d GiB fit", name, got>>30, fits>>30)

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // ChangedFile is a file that was added to a share or modified after a snapshot was taken.
@@ -26,8 +29,8 @@ type ChangedFile struct {
 func (p *Pool) Changed(
 	ctx context.Context, share Share, since Snapshot, limit int,
 ) (files []ChangedFile, count int, err error) {
-	defer wrapError("look for changes in", share.Name, &err)
-	dir, err := p.openKnown(share.ID, share.UUID)
+	defer sys.WrapError("look for changes in", share.Name, &err)
+	dir, err := p.OpenKnown(share.ID, share.UUID)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -35,34 +38,34 @@ func (p *Pool) Changed(
 	if err := SyncFS(dir); err != nil {
 		return nil, 0, err
 	}
-	for it, err := range searchSince(p.dir, share.ID, since.OTransID+1, key{}, lastKey()) {
+	for it, err := range fstree.SearchSince(p.dir, share.ID, since.OTransID+1, fstree.Key{}, fstree.LastKey()) {
 		if err == nil && ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
 		if err != nil {
 			return files, count, err
 		}
-		now, ok := inodeItemOf(it)
-		if !ok || now.changed <= since.OTransID || now.links == 0 || now.mode&unix.S_IFMT == unix.S_IFDIR {
+		now, ok := fstree.InodeItemOf(it)
+		if !ok || now.Changed <= since.OTransID || now.Links == 0 || now.Mode&unix.S_IFMT == unix.S_IFDIR {
 			continue
 		}
-		before, err := readInode(p.dir, since.ID, it.id)
+		before, err := fstree.ReadInode(p.dir, since.ID, it.Id)
 		if err != nil && !errors.Is(err, unix.ENOENT) {
 			return files, count, err
 		}
-		isNew := err != nil || before.created != now.created
-		if !isNew && before.ctime.Equal(now.ctime) {
+		isNew := err != nil || before.Created != now.Created
+		if !isNew && before.Ctime.Equal(now.Ctime) {
 			continue // only read or deduplicated
 		}
 		count++
 		if len(files) == limit {
 			continue
 		}
-		at, err := FirstName(dir, it.id)
+		at, err := FirstName(dir, it.Id)
 		if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: deleted concurrently
 			return files, count, err
 		}
-		files = append(files, ChangedFile{Path: at, New: isNew, Size: int64(now.size), Modified: now.mtime})
+		files = append(files, ChangedFile{Path: at, New: isNew, Size: int64(now.Size), Modified: now.Mtime})
 	}
 	return files, count, nil
 }
@@ -76,12 +79,12 @@ func (p *Pool) Changed(
 // field includes them, but also advances with every snapshot. That field is therefore used only up
 // to the transaction in which the pool was opened.
 func (p *Pool) Generation(ctx context.Context, share Share) (transID uint64, err error) {
-	defer wrapError("read generation", share.Name, &err)
+	defer sys.WrapError("read generation", share.Name, &err)
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
 	}
 	// The kernel reports a write error once per descriptor, so do not consume that of p.dir.
-	top, err := openBeneath(p.dir, ".", unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	top, err := sys.OpenBeneath(p.dir, ".", unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -96,7 +99,7 @@ func (p *Pool) Generation(ctx context.Context, share Share) (transID uint64, err
 }
 
 func (p *Pool) readGeneration(ctx context.Context, share Share, version Version) (uint64, error) {
-	dir, err := p.openKnown(share.ID, share.UUID)
+	dir, err := p.OpenKnown(share.ID, share.UUID)
 	if err != nil {
 		return 0, err
 	}
@@ -112,17 +115,17 @@ func (p *Pool) readGeneration(ctx context.Context, share Share, version Version)
 // CTransID, it includes changes replayed from the log after a power failure, so two snapshots of
 // a share with the same result have the same contents. It reads only tree leaves newer than CTransID.
 func (p *Pool) LastChange(ctx context.Context, s Snapshot) (transID uint64, err error) {
-	defer wrapError("find the last change in", s.Name, &err)
+	defer sys.WrapError("find the last change in", s.Name, &err)
 	transID = s.CTransID
-	for it, err := range searchSince(p.dir, s.ID, s.CTransID+1, key{}, lastKey()) {
+	for it, err := range fstree.SearchSince(p.dir, s.ID, s.CTransID+1, fstree.Key{}, fstree.LastKey()) {
 		if err != nil {
 			return 0, err
 		}
 		if ctx.Err() != nil {
 			return 0, context.Cause(ctx)
 		}
-		if inode, ok := inodeItemOf(it); ok && inode.changed <= s.OTransID {
-			transID = max(transID, inode.changed)
+		if inode, ok := fstree.InodeItemOf(it); ok && inode.Changed <= s.OTransID {
+			transID = max(transID, inode.Changed)
 		}
 	}
 	return transID, nil
@@ -133,8 +136,8 @@ func (p *Pool) IsAsTaken(ctx context.Context, s Snapshot) (same bool, err error)
 	if s.CTransID <= s.OTransID {
 		return true, nil
 	}
-	defer wrapError("inspect snapshot", s.Name, &err)
-	dir, err := p.openKnown(s.ID, s.UUID)
+	defer sys.WrapError("inspect snapshot", s.Name, &err)
+	dir, err := p.OpenKnown(s.ID, s.UUID)
 	if err != nil {
 		return false, err
 	}
@@ -163,11 +166,11 @@ func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 	if s.CTime.Before(at) { // the clock was behind, so ctimes cannot tell an edit from deduplication
 		return false, nil
 	}
-	for it, err := range searchSince(fs, s.ID, transID+1, key{}, lastKey()) {
+	for it, err := range fstree.SearchSince(fs, s.ID, transID+1, fstree.Key{}, fstree.LastKey()) {
 		if err != nil {
 			return false, err
 		}
-		if i, ok := inodeItemOf(it); ok && (i.created > transID || i.ctime.After(at)) {
+		if i, ok := fstree.InodeItemOf(it); ok && (i.Created > transID || i.Ctime.After(at)) {
 			return false, nil
 		}
 	}
@@ -180,7 +183,7 @@ func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 // may send these snapshots and use them as parents, but must not hold or delete them. The argument
 // of want has no Name, which is costly to find.
 func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) (_ []Snapshot, err error) {
-	defer wrapError("list foreign snapshots", p.path, &err)
+	defer sys.WrapError("list foreign snapshots", p.path, &err)
 	f, err := readForest(ctx, p.dir)
 	if err != nil {
 		return nil, err
@@ -190,14 +193,14 @@ func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) (_ []Snaps
 
 // foreignIn is like Foreign for the subvolumes in f, which must include those that enclose them.
 func (p *Pool) foreignIn(f forest, want func(Snapshot) bool) ([]Snapshot, error) {
-	base, err := locationOf(p.dir)
+	base, err := fstree.LocationOf(p.dir)
 	if err != nil {
 		return nil, err
 	}
 	isWanted := func(t *tree) bool {
 		return t.linked && t.ReadOnly && want(snapshotOf(t.Subvolume, "", t.OTime))
 	}
-	paths, unread := f.selectBelow(base, findDir(p.dir), isWanted)
+	paths, unread := f.selectBelow(base, fstree.FindDir(p.dir), isWanted)
 	var errs []error
 	var found []Snapshot
 	for id, t := range f {
@@ -207,7 +210,7 @@ func (p *Pool) foreignIn(f forest, want func(Snapshot) bool) ([]Snapshot, error)
 		s := snapshotOf(t.Subvolume, paths[id], t.OTime)
 		s.Foreign = true
 		if s.Name == "" {
-			name, _, err := f.nameOf(location{tree: treeTop}, id, findDir(p.dir))
+			name, _, err := f.nameOf(fstree.Location{Tree: fstree.TreeTop}, id, fstree.FindDir(p.dir))
 			s.Name, errs = name, append(errs, err)
 		}
 		same, err := IsAsMade(p.dir, t.Subvolume)

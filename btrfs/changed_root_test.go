@@ -11,23 +11,25 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/test/support/pooltest"
 )
 
 func TestChanged_ListsNewAndModifiedFiles(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "photos")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "photos")
 	dir := filepath.Join(p.Path(), "photos")
-	must(t, os.MkdirAll(dir+"/2025/summer", 0o755))
+	pooltest.Must(t, os.MkdirAll(dir+"/2025/summer", 0o755))
 	for i := range 3000 {
-		must(t, os.WriteFile(fmt.Sprintf("%s/2025/summer/%d", dir, i), []byte("picture"), 0o644))
+		pooltest.Must(t, os.WriteFile(fmt.Sprintf("%s/2025/summer/%d", dir, i), []byte("picture"), 0o644))
 	}
-	snap := snapshot(t, p, share, "task")
+	snap := pooltest.Snapshot(t, p, share, "task")
 	if files, count, err := p.Changed(t.Context(), share, snap, 10); len(files)+count != 0 || err != nil {
 		t.Errorf("right after a snapshot: %d files, %+v, %v", count, files, err)
 	}
 	at := func(name string) string { return filepath.Join(dir, "2025/summer", name) }
 	_, readErr := os.ReadFile(at("7"))
-	must(t, errors.Join(
+	pooltest.Must(t, errors.Join(
 		readErr, // changes only the access time
 		os.WriteFile(at("10"), []byte("written"), 0o644),
 		os.Chmod(at("20"), 0o600),
@@ -41,7 +43,7 @@ func TestChanged_ListsNewAndModifiedFiles(t *testing.T) {
 		os.Rename(dir+"/2025", dir+"/old"),
 	))
 	files, count, err := p.Changed(t.Context(), share, snap, 100)
-	must(t, err)
+	pooltest.Must(t, err)
 	var got []string
 	for _, f := range files {
 		name := f.Path

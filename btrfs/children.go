@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // The kernel has no index of the snapshots of a subvolume. Every first run asks for them, so reading all
@@ -99,7 +101,7 @@ func (p *Pool) readChildren(ctx context.Context, known *parentage, parent UUID, 
 // IsAlone reports whether a subvolume exists and has no ancestor, and no descendants but its own read-only
 // snapshots. Unlike [Pool.Ancestry], it does not read unrelated subvolumes again.
 func (p *Pool) IsAlone(ctx context.Context, subvolume UUID) (_ bool, err error) {
-	defer wrapError("find relatives of", subvolume.String(), &err)
+	defer sys.WrapError("find relatives of", subvolume.String(), &err)
 	info, err := p.Subvolume(subvolume)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -127,7 +129,7 @@ func (p *Pool) IsAlone(ctx context.Context, subvolume UUID) (_ bool, err error) 
 
 // ForeignOf is like [Pool.Foreign] for the snapshots of one share. It does not read unrelated subvolumes again.
 func (p *Pool) ForeignOf(ctx context.Context, share UUID) (_ []Snapshot, err error) {
-	defer wrapError("list foreign snapshots", p.path, &err)
+	defer sys.WrapError("list foreign snapshots", p.path, &err)
 	known, err := p.currentParentage(ctx)
 	if err != nil {
 		return nil, err

@@ -11,28 +11,29 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 // snapshotByHand takes a snapshot as another tool would. Both names are relative to the pool.
 func snapshotByHand(t *testing.T, p *btrfs.Pool, of, name string, readOnly bool) {
 	t.Helper()
 	path := filepath.Join(p.Path(), name)
-	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	must(t, btrfs.CreateSnapshot(openDir(t, filepath.Dir(path)), filepath.Base(path), openDir(t, filepath.Join(p.Path(), of)), readOnly))
+	pooltest.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	pooltest.Must(t, btrfs.CreateSnapshot(pooltest.OpenDir(t, filepath.Dir(path)), filepath.Base(path), pooltest.OpenDir(t, filepath.Join(p.Path(), of)), readOnly))
 }
 
 // addSubvolumes spreads the root tree over several leaves.
 func addSubvolumes(t *testing.T, p *btrfs.Pool, prefix string, count int) {
 	t.Helper()
-	dir := openDir(t, p.Path())
+	dir := pooltest.OpenDir(t, p.Path())
 	for i := range count {
-		must(t, btrfs.CreateSubvolume(dir, fmt.Sprint(prefix, i)))
+		pooltest.Must(t, btrfs.CreateSubvolume(dir, fmt.Sprint(prefix, i)))
 	}
 }
 
 func TestIsAlone_FollowsChanges(t *testing.T) {
-	p := newPool(t, "")
-	photos, music := newShare(t, p, "photos"), newShare(t, p, "music")
+	p := pooltest.NewPool(t, "")
+	photos, music := pooltest.NewShare(t, p, "photos"), pooltest.NewShare(t, p, "music")
 	addSubvolumes(t, p, "other", 100)
 	check := func(step string, subvolume btrfs.UUID, want bool) {
 		t.Helper()
@@ -43,20 +44,20 @@ func TestIsAlone_FollowsChanges(t *testing.T) {
 	check("a new share", photos.UUID, true)
 	check("an unknown subvolume", btrfs.UUID{1}, false)
 
-	own := snapshot(t, p, photos, "task")
+	own := pooltest.Snapshot(t, p, photos, "task")
 	snapshotByHand(t, p, "photos", "backup", true)
 	check("read-only snapshots", photos.UUID, true)
 	check("a snapshot", own.UUID, false)
 
-	backup := openDir(t, filepath.Join(p.Path(), "backup"))
-	must(t, btrfs.SetReadOnly(backup, false))
+	backup := pooltest.OpenDir(t, filepath.Join(p.Path(), "backup"))
+	pooltest.Must(t, btrfs.SetReadOnly(backup, false))
 	check("a snapshot made writable", photos.UUID, false)
-	must(t, btrfs.SetReadOnly(backup, true))
+	pooltest.Must(t, btrfs.SetReadOnly(backup, true))
 	check("read-only again", photos.UUID, true)
 
 	snapshotByHand(t, p, own.Path(), "grandchild", true)
 	addSubvolumes(t, p, "later", 100)
-	snapshot(t, p, music, "task")
+	pooltest.Snapshot(t, p, music, "task")
 	check("a snapshot of a snapshot, some transactions ago", photos.UUID, false)
 	check("an unrelated share", music.UUID, true)
 
@@ -65,21 +66,21 @@ func TestIsAlone_FollowsChanges(t *testing.T) {
 }
 
 func TestForeignOf_MatchesForeign(t *testing.T) {
-	p := newPool(t, "")
-	photos := newShare(t, p, "photos")
-	newShare(t, p, "music")
+	p := pooltest.NewPool(t, "")
+	photos := pooltest.NewShare(t, p, "photos")
+	pooltest.NewShare(t, p, "music")
 	check := func(step string, wantCount int) {
 		t.Helper()
 		got, err := p.ForeignOf(t.Context(), photos.UUID)
-		must(t, err)
+		pooltest.Must(t, err)
 		want, err := p.Foreign(t.Context(), func(s btrfs.Snapshot) bool { return s.ShareUUID == photos.UUID })
-		must(t, err)
+		pooltest.Must(t, err)
 		if diff := cmp.Diff(want, got); diff != "" || len(got) != wantCount {
 			t.Errorf("%s: found %d snapshots, want %d (-Foreign +ForeignOf):\n%s", step, len(got), wantCount, diff)
 		}
 	}
 	check("none", 0)
-	snapshot(t, p, photos, "task")
+	pooltest.Snapshot(t, p, photos, "task")
 	snapshotByHand(t, p, "photos", "writable", false)
 	snapshotByHand(t, p, "music", "unrelated", true)
 	check("none that is usable", 0)
@@ -89,9 +90,9 @@ func TestForeignOf_MatchesForeign(t *testing.T) {
 	snapshotByHand(t, p, "photos", "other7/snapshots/second", true)
 	check("one in another subvolume", 2)
 
-	must(t, os.Rename(filepath.Join(p.Path(), "other7"), filepath.Join(p.Path(), "music/moved")))
+	pooltest.Must(t, os.Rename(filepath.Join(p.Path(), "other7"), filepath.Join(p.Path(), "music/moved")))
 	check("moved", 2)
-	must(t, btrfs.DeleteByID(openDir(t, p.Path()), info(t, p, "first").ID))
+	pooltest.Must(t, btrfs.DeleteByID(pooltest.OpenDir(t, p.Path()), info(t, p, "first").ID))
 	check("deleted", 1)
 
 	for i := range 70 { // more than the index takes before it is rebuilt
@@ -105,16 +106,16 @@ func TestForeignOf_MatchesForeign(t *testing.T) {
 // Each subvolume that is read costs an allocation.
 func TestForeignOfAndIsAlone_SkipUnrelatedSubvolumes(t *testing.T) {
 	const unrelated = 1000
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	addSubvolumes(t, p, "other", unrelated)
-	photos := newShare(t, p, "photos")
-	snapshot(t, p, photos, "task")
-	snapshot(t, p, photos, "task") // the last transaction is always read again
+	photos := pooltest.NewShare(t, p, "photos")
+	pooltest.Snapshot(t, p, photos, "task")
+	pooltest.Snapshot(t, p, photos, "task") // the last transaction is always read again
 	allocations := testing.AllocsPerRun(3, func() {
 		_, err := p.ForeignOf(t.Context(), photos.UUID)
-		must(t, err)
+		pooltest.Must(t, err)
 		_, err = p.IsAlone(t.Context(), photos.UUID)
-		must(t, err)
+		pooltest.Must(t, err)
 	})
 	if allocations >= unrelated {
 		t.Errorf("%v allocations with %d unrelated subvolumes", allocations, unrelated)

@@ -6,6 +6,9 @@ import (
 	"os"
 	"path"
 	"slices"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Changes counts the regular files that differ between two snapshots. A file with several names counts
@@ -38,7 +41,7 @@ type Directories struct{ Paths []string }
 
 // Contains reports whether a path is one of d or lies below one. d may be nil.
 func (d *Directories) Contains(name string) bool {
-	return d != nil && slices.ContainsFunc(d.Paths, func(dir string) bool { return dir != "" && isWithin(name, dir) })
+	return d != nil && slices.ContainsFunc(d.Paths, func(dir string) bool { return dir != "" && sys.IsWithin(name, dir) })
 }
 
 // CountChanges compares two snapshots. If r is incremental, or both were taken of one share, it reads
@@ -48,8 +51,8 @@ func (d *Directories) Contains(name string) bool {
 // File data is read only if it was rewritten without a change of size or modification time, which tells
 // defragmentation from a forged time.
 func (p *Pool) CountChanges(ctx context.Context, r CountRequest) (_ Changes, err error) {
-	defer wrapError("count changes in", r.After.String(), &err)
-	after, afterInfo, err := p.openReadOnly(r.After)
+	defer sys.WrapError("count changes in", r.After.String(), &err)
+	after, afterInfo, err := p.OpenReadOnly(r.After)
 	if err != nil {
 		return Changes{}, err
 	}
@@ -57,13 +60,13 @@ func (p *Pool) CountChanges(ctx context.Context, r CountRequest) (_ Changes, err
 	if r.Before.IsZero() {
 		return countFiles(ctx, after)
 	}
-	before, beforeInfo, err := p.openReadOnly(r.Before)
+	before, beforeInfo, err := p.OpenReadOnly(r.Before)
 	if err != nil {
 		return Changes{}, err
 	}
 	defer before.Close() //nolint:errcheck // opened for reading
 
-	c := counter{before: fileTree{before, beforeInfo.ID}, after: fileTree{after, afterInfo.ID}}
+	c := counter{before: fstree.Tree{Root: before, Id: beforeInfo.ID}, after: fstree.Tree{Root: after, Id: afterInfo.ID}}
 	err = c.compare(ctx, r, beforeInfo, afterInfo)
 	return c.Changes, err
 }
@@ -74,16 +77,16 @@ func (c *counter) compare(ctx context.Context, r CountRequest, beforeInfo, after
 	if err := c.passOver(ctx, r.Folder, r.Moved); err != nil {
 		return err
 	}
-	oldRoot, oldErr := c.before.inodeAt(cmp.Or(r.Folder, "."))
-	newRoot, newErr := c.after.inode(rootInode)
+	oldRoot, oldErr := c.before.InodeAt(cmp.Or(r.Folder, "."))
+	newRoot, newErr := c.after.FileInode(fstree.RootInode)
 	switch {
 	case oldErr != nil || newErr != nil:
 		return cmp.Or(oldErr, newErr)
-	case !oldRoot.isDir():
-		c.Changes, err = countFiles(ctx, c.after.root)
+	case !oldRoot.IsDir():
+		c.Changes, err = countFiles(ctx, c.after.Root)
 		return err
-	case r.Folder != "" || !oldRoot.isSame(newRoot):
-		return c.byPath(ctx, oldRoot.number)
+	case r.Folder != "" || !oldRoot.IsSame(newRoot):
+		return c.byPath(ctx, oldRoot.Number)
 	case r.Incremental:
 		return c.byInode(ctx, beforeInfo.RTransID+1)
 	}
@@ -92,13 +95,13 @@ func (c *counter) compare(ctx context.Context, r CountRequest, beforeInfo, after
 
 // countFiles counts every file of a subvolume as added.
 func countFiles(ctx context.Context, subvolume *os.File) (all Changes, err error) {
-	for it, err := range search(subvolume, ownTree, key{}, lastKey()) {
+	for it, err := range fstree.Search(subvolume, fstree.OwnTree, fstree.Key{}, fstree.LastKey()) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return all, err
 		}
-		if file := fileInodeOf(it); file.isRegular() {
+		if file := fstree.FileInodeOf(it); file.IsRegular() {
 			all.Added++
-			all.Bytes += int64(min(file.size, file.allocated))
+			all.Bytes += int64(min(file.Size, file.Allocated))
 		}
 	}
 	return all, nil
@@ -107,7 +110,7 @@ func countFiles(ctx context.Context, subvolume *os.File) (all Changes, err error
 // counter holds the state of one comparison.
 type counter struct {
 	Changes
-	before, after fileTree
+	before, after fstree.Tree
 	seen          map[uint64]bool // the hard-linked files of before that were visited, and those to pass over
 	sampler       *sampler        // nil unless the lost files are wanted; the counts are then not exact
 }
@@ -117,20 +120,20 @@ func (c *counter) passOver(ctx context.Context, folder string, dirs *Directories
 	if dirs == nil {
 		return nil
 	}
-	var pending []folderEntry
+	var pending []fstree.FolderEntry
 	for _, at := range dirs.Paths {
-		top, err := c.before.inodeAt(path.Join(folder, at))
+		top, err := c.before.InodeAt(path.Join(folder, at))
 		if err != nil {
 			return err
 		}
-		pending = append(pending, folderEntry{fullInode: top})
+		pending = append(pending, fstree.FolderEntry{FullInode: top})
 	}
 	for ; len(pending) > 0 && ctx.Err() == nil; pending = pending[1:] {
-		if !pending[0].isDir() {
-			c.seen[pending[0].number] = true
+		if !pending[0].IsDir() {
+			c.seen[pending[0].Number] = true
 			continue
 		}
-		inside, err := c.before.entriesOf(pending[0])
+		inside, err := c.before.EntriesOf(pending[0])
 		if err != nil {
 			return err
 		}
@@ -140,65 +143,65 @@ func (c *counter) passOver(ctx context.Context, folder string, dirs *Directories
 }
 
 // firstVisit reports whether old is a regular file that was not visited under another name.
-func (c *counter) firstVisit(old fileInode) bool {
-	if !old.isRegular() || c.seen[old.number] {
+func (c *counter) firstVisit(old fstree.FileInode) bool {
+	if !old.IsRegular() || c.seen[old.Number] {
 		return false
 	}
-	if old.links > 1 {
-		c.seen[old.number] = true
+	if old.Links > 1 {
+		c.seen[old.Number] = true
 	}
 	return true
 }
 
 // byPath compares a directory of the old tree with a new tree whose inode numbers are unrelated.
 func (c *counter) byPath(ctx context.Context, oldDir uint64) (err error) {
-	if c.Changes, err = countFiles(ctx, c.after.root); err != nil {
+	if c.Changes, err = countFiles(ctx, c.after.Root); err != nil {
 		return err
 	}
-	return c.matchDirectory(ctx, oldDir, rootInode, map[uint64]bool{})
+	return c.matchDirectory(ctx, oldDir, fstree.RootInode, map[uint64]bool{})
 }
 
 // matchDirectory looks for each file below oldDir at the same path below newDir, which is 0 if it is
 // gone. matched holds the hard-linked files of the new tree that were found.
 func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, matched map[uint64]bool) error {
-	oldNames, oldErr := c.before.names(oldDir)
-	newNames, newErr := c.after.names(newDir)
+	oldNames, oldErr := c.before.Names(oldDir)
+	newNames, newErr := c.after.Names(newDir)
 	if err := cmp.Or(oldErr, newErr); err != nil {
 		return err
 	}
 	for name, number := range c.sampler.inOrder(oldNames) {
-		old, oldErr := c.before.inode(number)
-		now, newErr := c.after.inode(newNames[name])
+		old, oldErr := c.before.FileInode(number)
+		now, newErr := c.after.FileInode(newNames[name])
 		err := cmp.Or(oldErr, newErr, ctx.Err())
 		switch {
 		case err != nil:
-		case old.isDir():
-			err = c.matchDirectory(ctx, old.number, now.number, matched)
+		case old.IsDir():
+			err = c.matchDirectory(ctx, old.Number, now.Number, matched)
 		case !c.firstVisit(old):
-		case !now.isRegular() || matched[now.number]:
+		case !now.IsRegular() || matched[now.Number]:
 			c.Deleted++
-			err = c.sampler.unlinked(entryName{oldDir, name}, old)
+			err = c.sampler.unlinked(fstree.EntryName{Dir: oldDir, Name: name}, old)
 		default:
-			if now.links > 1 {
-				matched[now.number] = true
+			if now.Links > 1 {
+				matched[now.Number] = true
 			}
 			c.Added--
-			err = c.countRewritten(ctx, old, now, int64(min(now.size, now.allocated)))
+			err = c.countRewritten(ctx, old, now, int64(min(now.Size, now.Allocated)))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return c.sampler.finishFolder(ctx, oldDir, newNames, func(name string, _ fileInode) (bool, error) { return oldNames[name] != 0, nil })
+	return c.sampler.finishFolder(ctx, oldDir, newNames, func(name string, _ fstree.FileInode) (bool, error) { return oldNames[name] != 0, nil })
 }
 
 // countRewritten counts a file whose extents differ. If its content is the same, the written bytes are
 // taken off the total.
-func (c *counter) countRewritten(ctx context.Context, old, now fileInode, written int64) (err error) {
+func (c *counter) countRewritten(ctx context.Context, old, now fstree.FileInode, written int64) (err error) {
 	if c.sampler != nil {
 		return c.sampler.rewritten(old, now, written)
 	}
-	same := old.size == now.size && old.mtime.Equal(now.mtime)
+	same := old.Size == now.Size && old.Mtime.Equal(now.Mtime)
 	if same {
 		same, err = c.sameContent(ctx, old, now)
 	}

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // inodeChange collects the items of one inode that the old tree lacks.
 type inodeChange struct {
-	old, now fileInode // old is zero if the inode is new
+	old, now fstree.FileInode // old is zero if the inode is new
 
 	rewritten bool              // an extent differs
 	written   int64             // bytes
@@ -17,31 +19,31 @@ type inodeChange struct {
 
 // byInode compares trees with a common ancestor that share all leaves older than transaction since.
 func (c *counter) byInode(ctx context.Context, since uint64) error {
-	before := cursor{subvolume: c.before.root}
+	before := fstree.Cursor{Subvolume: c.before.Root}
 	var change inodeChange
-	for it, err := range searchSince(c.after.root, ownTree, since, key{}, lastKey()) {
+	for it, err := range fstree.SearchSince(c.after.Root, fstree.OwnTree, since, fstree.Key{}, fstree.LastKey()) {
 		if err != nil {
 			return err
 		}
-		isContent := it.id == change.now.number && (it.kind == typeExtentData || it.kind == typeDirIndex)
+		isContent := it.Id == change.now.Number && (it.Kind == fstree.TypeExtentData || it.Kind == fstree.TypeDirIndex)
 		inode := change.now
-		if it.kind == typeInodeItem {
-			inode = fileInodeOf(it)
+		if it.Kind == fstree.TypeInodeItem {
+			inode = fstree.FileInodeOf(it)
 		} else if !isContent {
 			continue
 		}
-		if inode.changed < since { // it only shares a leaf with a change
+		if inode.Changed < since { // it only shares a leaf with a change
 			continue
 		}
-		var old item
+		var old fstree.Item
 		_, newData := writtenSince(it, since)
-		if isNew := since > 0 && (newData || inode.created >= since); !isNew {
-			old, err = before.find(it.key)
+		if isNew := since > 0 && (newData || inode.Created >= since); !isNew {
+			old, err = before.Find(it.Key)
 		}
 		switch err := cmp.Or(err, ctx.Err()); {
 		case err != nil:
 			return err
-		case bytes.Equal(old.data, it.data):
+		case bytes.Equal(old.Data, it.Data):
 		case isContent:
 			change.add(it, since)
 		default:
@@ -49,7 +51,7 @@ func (c *counter) byInode(ctx context.Context, since uint64) error {
 				return err
 			}
 			change = inodeChange{now: inode}
-			if was := fileInodeOf(old); was.isSame(change.now) {
+			if was := fstree.FileInodeOf(old); was.IsSame(change.now) {
 				change.old = was
 			}
 		}
@@ -58,17 +60,17 @@ func (c *counter) byInode(ctx context.Context, since uint64) error {
 }
 
 // add records a new extent or directory entry.
-func (c *inodeChange) add(it item, since uint64) {
-	if it.kind == typeExtentData {
+func (c *inodeChange) add(it fstree.Item, since uint64) {
+	if it.Kind == fstree.TypeExtentData {
 		c.rewritten = true
 		if e, ok := writtenSince(it, since); ok {
-			c.written += max(min(e.Len, int64(c.now.size)-e.Offset), 0)
+			c.written += max(min(e.Len, int64(c.now.Size)-e.Offset), 0)
 		}
-	} else if c.old.isDir() {
+	} else if c.old.IsDir() {
 		if c.newNames == nil {
 			c.newNames = map[string]uint64{}
 		}
-		name, number := dirEntryOf(it)
+		name, number := fstree.DirEntryOf(it)
 		c.newNames[name] = number
 	}
 }
@@ -76,26 +78,26 @@ func (c *inodeChange) add(it item, since uint64) {
 // lostEntries reports whether entries were removed from a directory. Its size is twice the length of
 // its names.
 func (c *inodeChange) lostEntries() bool {
-	size := c.old.size
+	size := c.old.Size
 	for name := range c.newNames {
 		size += 2 * uint64(len(name))
 	}
-	return size != c.now.size
+	return size != c.now.Size
 }
 
 func (c *counter) count(ctx context.Context, change inodeChange) error {
 	old, now := change.old, change.now
-	if old.isDir() && change.lostEntries() {
-		return c.countRemoved(ctx, old.number, change.newNames)
+	if old.IsDir() && change.lostEntries() {
+		return c.countRemoved(ctx, old.Number, change.newNames)
 	}
-	if !now.isRegular() {
+	if !now.IsRegular() {
 		return nil
 	}
 	c.Bytes += change.written
 	switch {
-	case !old.isRegular():
+	case !old.IsRegular():
 		c.Added++
-	case change.rewritten || old.size != now.size || old.allocated != now.allocated: // a new hole has no extent item
+	case change.rewritten || old.Size != now.Size || old.Allocated != now.Allocated: // a new hole has no extent item
 		return c.countRewritten(ctx, old, now, change.written)
 	}
 	return nil
@@ -103,33 +105,33 @@ func (c *counter) count(ctx context.Context, change inodeChange) error {
 
 // countRemoved counts the files that were deleted from a directory or with its subdirectories.
 func (c *counter) countRemoved(ctx context.Context, dir uint64, newNames map[string]uint64) error {
-	after := cursor{subvolume: c.after.root}
-	for it, err := range c.before.entries(dir) {
+	after := fstree.Cursor{Subvolume: c.after.Root}
+	for it, err := range c.before.Entries(dir) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		now, err := after.find(it.key)
-		if err == nil && !bytes.Equal(now.data, it.data) {
-			name, number := dirEntryOf(it)
-			err = c.countUnlinked(ctx, entryName{dir, name}, number, newNames[name])
+		now, err := after.Find(it.Key)
+		if err == nil && !bytes.Equal(now.Data, it.Data) {
+			name, number := fstree.DirEntryOf(it)
+			err = c.countUnlinked(ctx, fstree.EntryName{Dir: dir, Name: name}, number, newNames[name])
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return c.sampler.finishFolder(ctx, dir, newNames, func(_ string, file fileInode) (bool, error) {
-		old, err := c.before.inode(file.number)
-		return old.isSame(file), err
+	return c.sampler.finishFolder(ctx, dir, newNames, func(_ string, file fstree.FileInode) (bool, error) {
+		old, err := c.before.FileInode(file.Number)
+		return old.IsSame(file), err
 	})
 }
 
 // countUnlinked counts an inode that lost a name. successor is the inode that has the name now, or 0.
-func (c *counter) countUnlinked(ctx context.Context, name entryName, number, successor uint64) error {
+func (c *counter) countUnlinked(ctx context.Context, name fstree.EntryName, number, successor uint64) error {
 	old, now, err := c.versions(number)
 	switch {
-	case err != nil || old.isSame(now): // it has another name
+	case err != nil || old.IsSame(now): // it has another name
 		return err
-	case old.isDir():
+	case old.IsDir():
 		return c.countRemoved(ctx, number, nil)
 	case !c.firstVisit(old):
 		return nil
@@ -138,7 +140,7 @@ func (c *counter) countUnlinked(ctx context.Context, name entryName, number, suc
 		return err
 	}
 	old, now, err = c.versions(successor)
-	savedByRename := now.isRegular() && now.links == 1 && !old.isSame(now)
+	savedByRename := now.IsRegular() && now.Links == 1 && !old.IsSame(now)
 	if savedByRename {
 		c.Added--
 		c.Modified++
@@ -149,8 +151,8 @@ func (c *counter) countUnlinked(ctx context.Context, name entryName, number, suc
 }
 
 // versions returns the inodes that have a number in each tree.
-func (c *counter) versions(number uint64) (old, now fileInode, err error) {
-	old, oldErr := c.before.inode(number)
-	now, newErr := c.after.inode(number)
+func (c *counter) versions(number uint64) (old, now fstree.FileInode, err error) {
+	old, oldErr := c.before.FileInode(number)
+	now, newErr := c.after.FileInode(number)
 	return old, now, cmp.Or(oldErr, newErr)
 }

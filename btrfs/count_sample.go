@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/scramble"
 )
 
@@ -19,8 +21,8 @@ import (
 // A file that kept its size and modification time counts as lost unless it shares all its extents with the old version,
 // because only reading both could tell.
 func (p *Pool) SampleChanges(ctx context.Context, r CountRequest, maxBytes int64) (_ scramble.Finding, err error) {
-	defer wrapError("sample changes in", r.After.String(), &err)
-	after, afterInfo, err := p.openReadOnly(r.After)
+	defer sys.WrapError("sample changes in", r.After.String(), &err)
+	after, afterInfo, err := p.OpenReadOnly(r.After)
 	if err != nil {
 		return scramble.Finding{}, err
 	}
@@ -28,19 +30,19 @@ func (p *Pool) SampleChanges(ctx context.Context, r CountRequest, maxBytes int64
 	if r.Before.IsZero() {
 		return scramble.Finding{IsConfined: true}, nil
 	}
-	before, beforeInfo, err := p.openReadOnly(r.Before)
+	before, beforeInfo, err := p.OpenReadOnly(r.Before)
 	if err != nil {
 		return scramble.Finding{}, err
 	}
 	defer before.Close() //nolint:errcheck // opened for reading
 
-	c := counter{before: fileTree{before, beforeInfo.ID}, after: fileTree{after, afterInfo.ID}}
-	oldTop, err := c.before.inodeAt(cmp.Or(r.Folder, "."))
+	c := counter{before: fstree.Tree{Root: before, Id: beforeInfo.ID}, after: fstree.Tree{Root: after, Id: afterInfo.ID}}
+	oldTop, err := c.before.InodeAt(cmp.Or(r.Folder, "."))
 	if err != nil {
 		return scramble.Finding{}, err
 	}
 	c.sampler = &sampler{
-		before: newSampledTree(c.before, oldTop.number), after: newSampledTree(c.after, rootInode),
+		before: newSampledTree(c.before, oldTop.Number), after: newSampledTree(c.after, fstree.RootInode),
 		sample: scramble.NewSample(), deleted: map[uint64][]scramble.File{},
 	}
 	if err := c.compare(ctx, r, beforeInfo, afterInfo); err != nil {
@@ -74,18 +76,18 @@ func (s *sampler) inOrder(names map[string]uint64) iter.Seq2[string, uint64] {
 }
 
 // rewritten records a file whose extents may differ.
-func (s *sampler) rewritten(old, now fileInode, written int64) error {
-	if old.size == now.size && old.mtime.Equal(now.mtime) {
+func (s *sampler) rewritten(old, now fstree.FileInode, written int64) error {
+	if old.Size == now.Size && old.Mtime.Equal(now.Mtime) {
 		isShared, err := s.sharesAllData(old, now)
 		if err != nil || isShared {
 			return err
 		}
 	}
-	oldFile, err := s.before.describeByNumber(old.number)
+	oldFile, err := s.before.describeByNumber(old.Number)
 	if err != nil {
 		return err
 	}
-	newFile, err := s.after.describeByNumber(now.number)
+	newFile, err := s.after.describeByNumber(now.Number)
 	if err != nil {
 		return err
 	}
@@ -93,30 +95,30 @@ func (s *sampler) rewritten(old, now fileInode, written int64) error {
 	return nil
 }
 
-func (s *sampler) sharesAllData(old, now fileInode) (bool, error) {
-	oldData, err := s.before.dataExtents(fullInode{fileInode: old}, old.size)
+func (s *sampler) sharesAllData(old, now fstree.FileInode) (bool, error) {
+	oldData, err := s.before.DataExtents(fstree.FullInode{FileInode: old}, old.Size)
 	if err != nil {
 		return false, err
 	}
-	newData, err := s.after.dataExtents(fullInode{fileInode: now}, now.size)
+	newData, err := s.after.DataExtents(fstree.FullInode{FileInode: now}, now.Size)
 	if err != nil {
 		return false, err
 	}
-	unshared, _ := unsharedRanges(oldData, newData)
+	unshared, _ := fstree.UnsharedRanges(oldData, newData)
 	return len(unshared) == 0, nil
 }
 
 // unlinked records a file that lost its last name.
-func (s *sampler) unlinked(name entryName, old fileInode) error {
+func (s *sampler) unlinked(name fstree.EntryName, old fstree.FileInode) error {
 	if s == nil {
 		return nil
 	}
-	file, err := s.before.describeAt(name, fullInode{fileInode: old})
+	file, err := s.before.describeAt(name, fstree.FullInode{FileInode: old})
 	if err != nil {
 		return err
 	}
-	if len(s.deleted[name.dir]) < maxPairedFiles {
-		s.deleted[name.dir] = append(s.deleted[name.dir], file)
+	if len(s.deleted[name.Dir]) < maxPairedFiles {
+		s.deleted[name.Dir] = append(s.deleted[name.Dir], file)
 	} else {
 		s.sample.Unlinked([]scramble.File{file}, nil)
 	}
@@ -126,7 +128,7 @@ func (s *sampler) unlinked(name entryName, old fileInode) error {
 // finishFolder records the deleted files of an old directory together with their possible successors. Those are the files
 // in newNames that did not exist before. If newNames is nil, they are in the directory that has the same path now.
 func (s *sampler) finishFolder(
-	ctx context.Context, dir uint64, newNames map[string]uint64, existed func(name string, file fileInode) (bool, error),
+	ctx context.Context, dir uint64, newNames map[string]uint64, existed func(name string, file fstree.FileInode) (bool, error),
 ) (err error) {
 	if s == nil || len(s.deleted[dir]) == 0 {
 		return nil
@@ -143,15 +145,15 @@ func (s *sampler) finishFolder(
 		if len(added) == maxPairedFiles {
 			break
 		}
-		now, err := s.after.findInode(number)
+		now, err := s.after.FindInode(number)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		isOld, err := existed(name, now.fileInode)
+		isOld, err := existed(name, now.FileInode)
 		if err != nil {
 			return err
 		}
-		if isOld || !now.isRegular() {
+		if isOld || !now.IsRegular() {
 			continue
 		}
 		file, err := s.after.describeAmong(name, now)
@@ -166,27 +168,27 @@ func (s *sampler) finishFolder(
 
 // namesInReplacement lists the directory that was created in the place of an old one, if there is any.
 func (s *sampler) namesInReplacement(oldDir uint64, folder string) (map[string]uint64, error) {
-	now, err := s.after.inodeAt(cmp.Or(folder, "."))
-	if err != nil || !now.isDir() || now.number == oldDir {
+	now, err := s.after.InodeAt(cmp.Or(folder, "."))
+	if err != nil || !now.IsDir() || now.Number == oldDir {
 		return nil, err
 	}
-	return s.after.names(now.number)
+	return s.after.Names(now.Number)
 }
 
 // sampledTree describes and reads files for a sample. It implements [scramble.Reader].
 type sampledTree struct {
-	fileTree
+	fstree.Tree
 	top     uint64            // the directory that paths start from
 	folders map[uint64]string // a cache of paths
 }
 
-func newSampledTree(tree fileTree, top uint64) sampledTree {
-	return sampledTree{fileTree: tree, top: top, folders: map[uint64]string{}}
+func newSampledTree(tree fstree.Tree, top uint64) sampledTree {
+	return sampledTree{Tree: tree, top: top, folders: map[uint64]string{}}
 }
 
 // describeByNumber describes a file under one of its names.
 func (t sampledTree) describeByNumber(number uint64) (scramble.File, error) {
-	file, err := t.needInode(number)
+	file, err := t.NeedInode(number)
 	if err != nil {
 		return scramble.File{}, err
 	}
@@ -194,45 +196,45 @@ func (t sampledTree) describeByNumber(number uint64) (scramble.File, error) {
 }
 
 // describeAmong describes a file under the given name if it has that one, or else under its first.
-func (t sampledTree) describeAmong(name string, file fullInode) (scramble.File, error) {
-	names, err := t.namesOf(file.number)
+func (t sampledTree) describeAmong(name string, file fstree.FullInode) (scramble.File, error) {
+	names, err := t.NamesOf(file.Number)
 	if err != nil {
 		return scramble.File{}, err
 	}
 	if len(names) == 0 {
-		return scramble.File{}, errShortItem
+		return scramble.File{}, fstree.ErrShortItem
 	}
-	i := slices.IndexFunc(names, func(n entryName) bool { return n.name == name })
+	i := slices.IndexFunc(names, func(n fstree.EntryName) bool { return n.Name == name })
 	return t.describeAt(names[max(i, 0)], file)
 }
 
-func (t sampledTree) describeAt(name entryName, file fullInode) (scramble.File, error) {
-	folder, err := t.folderOf(name.dir)
-	return scramble.File{ID: file.number, Folder: folder, Name: name.name, Size: int64(file.size), Modified: file.mtime, Owner: file.uid}, err
+func (t sampledTree) describeAt(name fstree.EntryName, file fstree.FullInode) (scramble.File, error) {
+	folder, err := t.folderOf(name.Dir)
+	return scramble.File{ID: file.Number, Folder: folder, Name: name.Name, Size: int64(file.Size), Modified: file.Mtime, Owner: file.Uid}, err
 }
 
 func (t sampledTree) folderOf(dir uint64) (string, error) {
 	const maxCached = 4096
-	if folder, ok := t.folders[dir]; ok || dir == t.top || dir == rootInode {
+	if folder, ok := t.folders[dir]; ok || dir == t.top || dir == fstree.RootInode {
 		return folder, nil
 	}
-	name, err := t.nameOf(dir)
+	name, err := t.NameOf(dir)
 	if err != nil {
 		return "", err
 	}
-	parent, err := t.folderOf(name.dir)
+	parent, err := t.folderOf(name.Dir)
 	if err != nil {
 		return "", err
 	}
 	if len(t.folders) >= maxCached {
 		clear(t.folders)
 	}
-	t.folders[dir] = path.Join(parent, name.name)
+	t.folders[dir] = path.Join(parent, name.Name)
 	return t.folders[dir], nil
 }
 
 func (t sampledTree) ReadHead(file scramble.File, head []byte) error {
-	opened, err := t.openHandle(handle{number: file.ID}, unix.O_RDONLY)
+	opened, err := t.OpenHandle(fstree.Handle{Number: file.ID}, unix.O_RDONLY)
 	if err != nil {
 		return err
 	}

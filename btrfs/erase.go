@@ -10,6 +10,9 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // PrivateData describes the .btrmesh directory of a pool.
@@ -27,7 +30,7 @@ type PrivateSubvolume struct {
 
 // PrivateData reads what [Pool.ErasePrivateData] would delete.
 func (p *Pool) PrivateData(ctx context.Context) (data PrivateData, err error) {
-	defer wrapError("list private data", p.path, &err)
+	defer sys.WrapError("list private data", p.path, &err)
 	dir, err := p.FindDir()
 	if errors.Is(err, fs.ErrNotExist) {
 		return PrivateData{}, nil
@@ -36,7 +39,7 @@ func (p *Pool) PrivateData(ctx context.Context) (data PrivateData, err error) {
 		return PrivateData{}, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	base, err := locationOf(dir)
+	base, err := fstree.LocationOf(dir)
 	if err != nil {
 		return PrivateData{}, err
 	}
@@ -44,7 +47,7 @@ func (p *Pool) PrivateData(ctx context.Context) (data PrivateData, err error) {
 	if err != nil {
 		return PrivateData{}, err
 	}
-	paths, err := all.below(base, findDir(p.dir))
+	paths, err := all.below(base, fstree.FindDir(p.dir))
 	if err != nil {
 		return PrivateData{}, err
 	}
@@ -70,7 +73,7 @@ func (p *Pool) PrivateData(ctx context.Context) (data PrivateData, err error) {
 // ErasePrivateData durably deletes .btrmesh with all its subvolumes. It deletes nothing if one of them is
 // mounted. After an interruption, another call deletes the rest.
 func (p *Pool) ErasePrivateData(ctx context.Context) (err error) {
-	defer wrapError("erase private data", p.path, &err)
+	defer sys.WrapError("erase private data", p.path, &err)
 	data, err := p.PrivateData(ctx)
 	if err != nil || !data.Exists {
 		return err

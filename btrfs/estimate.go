@@ -3,11 +3,14 @@ package btrfs
 import (
 	"context"
 	"os"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Bytes implements Plan.
 func (s *sendPlan) Bytes(ctx context.Context) (bytes int64, err error) {
-	defer wrapError("estimate", s.sub.UUID.String(), &err)
+	defer sys.WrapError("estimate", s.sub.UUID.String(), &err)
 	if !s.surveyFollowsChange() {
 		return s.estimate(ctx)
 	}
@@ -25,7 +28,7 @@ func (s *sendPlan) newEstimator() *sizeEstimator {
 // estimate reads only the leaves that are newer than the parent. The subvolume may be writable.
 func (s *sendPlan) estimate(ctx context.Context) (bytes int64, err error) {
 	t := s.newEstimator()
-	err = s.walk(ctx, t.since, func(it item) error {
+	err = s.walk(ctx, t.since, func(it fstree.Item) error {
 		t.add(it)
 		return nil
 	})
@@ -38,7 +41,7 @@ func (s *sendPlan) estimate(ctx context.Context) (bytes int64, err error) {
 func Size(ctx context.Context, subvolume *os.File) (int64, error) {
 	const own = 0 // the tree of subvolume
 	t := sizeEstimator{encoded: true}
-	for it, err := range search(subvolume, own, key{}, lastKey()) {
+	for it, err := range fstree.Search(subvolume, own, fstree.Key{}, fstree.LastKey()) {
 		if err != nil {
 			return 0, err
 		}
@@ -71,35 +74,35 @@ const (
 	costOfClone = 180
 )
 
-func (t *sizeEstimator) add(it item) {
-	i, isInode := inodeItemOf(it)
+func (t *sizeEstimator) add(it fstree.Item) {
+	i, isInode := fstree.InodeItemOf(it)
 	switch {
 	case isInode:
-		t.size, t.isNew = i.size, i.created >= t.since
+		t.size, t.isNew = i.Size, i.Created >= t.since
 		if t.isNew {
 			t.bytes += costOfInode
-		} else if i.changed >= t.since {
+		} else if i.Changed >= t.since {
 			t.bytes += costOfTimes
 		}
-	case it.kind == typeXattr && t.isNew:
-		t.bytes += costOfXattr + int64(len(it.data))
-	case it.kind == typeExtentData:
+	case it.Kind == fstree.TypeXattr && t.isNew:
+		t.bytes += costOfXattr + int64(len(it.Data))
+	case it.Kind == fstree.TypeExtentData:
 		t.extent(it)
 	}
 }
 
-func (t *sizeEstimator) extent(it item) {
-	e, ok := fileExtentOf(it)
-	isOld := e.generation < t.since
-	isHole := e.kind == extentRegular && e.disk == 0
+func (t *sizeEstimator) extent(it fstree.Item) {
+	e, ok := fstree.FileExtentOf(it)
+	isOld := e.Generation < t.since
+	isHole := e.Kind == fstree.ExtentRegular && e.Disk == 0
 	switch {
-	case !ok, e.kind == extentPrealloc, isHole, isOld && !t.isNew:
-	case e.kind == extentRegular && (isOld || t.seen.add(e.disk+e.decodedOffset)):
+	case !ok, e.Kind == fstree.ExtentPrealloc, isHole, isOld && !t.isNew:
+	case e.Kind == fstree.ExtentRegular && (isOld || t.seen.add(e.Disk+e.DecodedOffset)):
 		t.bytes += costOfClone
-	case e.compressed && t.encoded:
-		t.bytes += costOfWrite + int64(e.stored)
-	case e.offset < t.size:
-		t.bytes += costOfWrite + int64(min(e.length, t.size-e.offset))
+	case e.Compressed && t.encoded:
+		t.bytes += costOfWrite + int64(e.Stored)
+	case e.Offset < t.size:
+		t.bytes += costOfWrite + int64(min(e.Length, t.size-e.Offset))
 	}
 }
 
@@ -118,17 +121,17 @@ func (p *Pool) ContentBytes(ctx context.Context, share Share, parent UUID) (int6
 func (s *sendPlan) contentBytes(ctx context.Context) (bytes int64, err error) {
 	since := s.since()
 	var size uint64 // of the current inode
-	err = s.walk(ctx, since, func(it item) error {
-		if inode, isInode := inodeItemOf(it); isInode {
-			size = inode.size
+	err = s.walk(ctx, since, func(it fstree.Item) error {
+		if inode, isInode := fstree.InodeItemOf(it); isInode {
+			size = inode.Size
 		}
-		if it.kind != typeExtentData {
+		if it.Kind != fstree.TypeExtentData {
 			return nil
 		}
-		e, ok := fileExtentOf(it)
-		isEmpty := e.kind == extentPrealloc || e.kind == extentRegular && e.disk == 0
-		if ok && !isEmpty && e.generation >= since && e.offset < size {
-			bytes += int64(min(e.length, size-e.offset))
+		e, ok := fstree.FileExtentOf(it)
+		isEmpty := e.Kind == fstree.ExtentPrealloc || e.Kind == fstree.ExtentRegular && e.Disk == 0
+		if ok && !isEmpty && e.Generation >= since && e.Offset < size {
+			bytes += int64(min(e.Length, size-e.Offset))
 		}
 		return nil
 	})
@@ -137,7 +140,7 @@ func (s *sendPlan) contentBytes(ctx context.Context) (bytes int64, err error) {
 
 // measure calls count with the plan that a new snapshot of share would have.
 func (p *Pool) measure(share Share, parent UUID, count func(*sendPlan) (int64, error)) (int64, error) {
-	dir, err := p.openKnown(share.ID, share.UUID)
+	dir, err := p.OpenKnown(share.ID, share.UUID)
 	if err != nil {
 		return 0, err
 	}
@@ -149,5 +152,5 @@ func (p *Pool) measure(share Share, parent UUID, count func(*sendPlan) (int64, e
 		}
 	}
 	bytes, err := count(&plan)
-	return bytes, fail("estimate", share.UUID.String(), err)
+	return bytes, sys.Fail("estimate", share.UUID.String(), err)
 }

@@ -17,15 +17,16 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 // estimateError returns the error of the estimate as a percentage of the actual stream size.
 func estimateError(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest) (percent float64, estimate, actual int64) {
 	t.Helper()
 	estimate, err := btrfstest.Estimate(t.Context(), p, r)
-	must(t, err)
+	pooltest.Must(t, err)
 	stats, err := btrfstest.Send(t.Context(), p, io.Discard, r)
-	must(t, err)
+	pooltest.Must(t, err)
 	return 100 * float64(estimate-stats.Bytes) / float64(stats.Bytes), estimate, stats.Bytes
 }
 
@@ -52,10 +53,10 @@ func TestEstimate_FullStream(t *testing.T) {
 		"mixed files": writeMixedFiles,
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newPool(t, "compress=zstd")
-			share := newShare(t, p, "a")
-			must(t, make(filepath.Join(p.Path(), "a")))
-			snap := snapshot(t, p, share, "task")
+			p := pooltest.NewPool(t, "compress=zstd")
+			share := pooltest.NewShare(t, p, "a")
+			pooltest.Must(t, make(filepath.Join(p.Path(), "a")))
+			snap := pooltest.Snapshot(t, p, share, "task")
 			for _, r := range formats {
 				r.Snapshot = snap.UUID
 				tolerance := 5.0
@@ -70,13 +71,13 @@ func TestEstimate_FullStream(t *testing.T) {
 
 // writeTextFiles creates compressible files.
 func TestContentBytes_CountsCompressedDataInFull(t *testing.T) {
-	p := newPool(t, "compress=zstd")
-	share := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "compress=zstd")
+	share := pooltest.NewShare(t, p, "a")
 	text := []byte(strings.Repeat("compressible\n", 100_000))
 	var parent btrfs.UUID
 	for _, name := range []string{"first", "second"} {
-		must(t, os.WriteFile(filepath.Join(p.Path(), "a", name), text, 0o644))
-		snap := snapshot(t, p, share, "task")
+		pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "a", name), text, 0o644))
+		snap := pooltest.Snapshot(t, p, share, "task")
 		got, err := p.ContentBytes(t.Context(), share, parent)
 		if err != nil || got != int64(len(text)) {
 			t.Errorf("%s file: got %d bytes (%v), want %d", name, got, err, len(text))
@@ -124,34 +125,34 @@ func writeSparseFile(path string) error {
 }
 
 func TestEstimate_CountsSharedExtentsOnce(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, btrfstest.Fill(dir, 1, 20<<20, 20<<20, 1))
+	pooltest.Must(t, btrfstest.Fill(dir, 1, 20<<20, 20<<20, 1))
 	files, err := filepath.Glob(dir + "/d*/f*")
-	must(t, err)
-	first := snapshot(t, p, share, "task")
+	pooltest.Must(t, err)
+	first := pooltest.Snapshot(t, p, share, "task")
 	for i := range 5 {
 		copied, err := os.Create(fmt.Sprintf("%s/copy-%d", dir, i))
-		must(t, err)
-		must(t, btrfs.CloneRange(copied, 0, openDir(t, files[0]), 0, 0))
-		must(t, copied.Close())
+		pooltest.Must(t, err)
+		pooltest.Must(t, btrfs.CloneRange(copied, 0, pooltest.OpenDir(t, files[0]), 0, 0))
+		pooltest.Must(t, copied.Close())
 	}
-	second := snapshot(t, p, share, "task")
+	second := pooltest.Snapshot(t, p, share, "task")
 	wantEstimate(t, p, btrfs.SendRequest{Snapshot: second.UUID}, -5, 5)
 	estimate, err := btrfstest.Estimate(t.Context(), p, btrfs.SendRequest{Snapshot: second.UUID, Parent: first.UUID})
-	must(t, err)
+	pooltest.Must(t, err)
 	if estimate > 100_000 {
 		t.Errorf("estimated %d bytes for five clones", estimate)
 	}
 }
 
 func TestEstimate_IncrementalStream(t *testing.T) {
-	p := newPool(t, "compress=zstd")
-	share := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "compress=zstd")
+	share := pooltest.NewShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, errors.Join(btrfstest.Fill(dir, 2000, 1000, 16_000, 1), writeMixedFiles(dir)))
-	parent := snapshot(t, p, share, "task")
+	pooltest.Must(t, errors.Join(btrfstest.Fill(dir, 2000, 1000, 16_000, 1), writeMixedFiles(dir)))
+	parent := pooltest.Snapshot(t, p, share, "task")
 	for _, c := range []struct {
 		name      string
 		change    func() error
@@ -162,8 +163,8 @@ func TestEstimate_IncrementalStream(t *testing.T) {
 		{"appended", func() error { return randomize(dir+"/file-2", 5002, 100_000) }, -2, 10},
 		{"rewritten file", func() error { return randomize(dir+"/file-3", 0, 200_000) }, -2, 10},
 	} {
-		must(t, c.change())
-		snap := snapshot(t, p, share, "task")
+		pooltest.Must(t, c.change())
+		snap := pooltest.Snapshot(t, p, share, "task")
 		for _, r := range formats {
 			r.Snapshot, r.Parent = snap.UUID, parent.UUID
 			t.Run(c.name, func(t *testing.T) { wantEstimate(t, p, r, c.low, c.high) })
@@ -184,22 +185,22 @@ func randomize(path string, at int64, size int) error {
 }
 
 func TestEstimate_IgnoresDeletions(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, btrfstest.Fill(dir, 2000, 100, 1000, 1))
-	first := snapshot(t, p, share, "task")
-	must(t, os.RemoveAll(dir+"/d0000"))
-	second := snapshot(t, p, share, "task")
+	pooltest.Must(t, btrfstest.Fill(dir, 2000, 100, 1000, 1))
+	first := pooltest.Snapshot(t, p, share, "task")
+	pooltest.Must(t, os.RemoveAll(dir+"/d0000"))
+	second := pooltest.Snapshot(t, p, share, "task")
 	wantEstimate(t, p, btrfs.SendRequest{Snapshot: second.UUID, Parent: first.UUID}, -100, 0)
 }
 
 func TestEstimate_Canceled(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	first, _ := history(t, p)
 	stop := errors.New("stop")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(stop)
 	_, err := btrfstest.Estimate(ctx, p, btrfs.SendRequest{Snapshot: first.UUID})
-	wantError(t, err, stop)
+	pooltest.WantError(t, err, stop)
 }

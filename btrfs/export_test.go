@@ -1,4 +1,6 @@
 package btrfs
 
+import "btrmesh/btrfs/internal/fstree"
+
 // OpenInode is for the tests on real btrfs, which cannot be in this package.
-var OpenInode = openInode
+var OpenInode = fstree.OpenInode

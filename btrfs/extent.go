@@ -1,7 +1,6 @@
 package btrfs
 
 import (
-	"encoding/binary"
 	"fmt"
 	"iter"
 	"math"
@@ -10,6 +9,9 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Encoded describes the data passed to [EncodedWrite]; see struct btrfs_ioctl_encoded_io_args.
@@ -56,7 +58,7 @@ func EncodedWrite(fd int, data []byte, e Encoded) error {
 	}
 	// The system call keeps args and the memory they reference alive and in place.
 	for {
-		_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), iocEncodedWrite, uintptr(unsafe.Pointer(&args)))
+		_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), sys.IocEncodedWrite, uintptr(unsafe.Pointer(&args)))
 		switch errno {
 		case 0:
 			return nil
@@ -77,46 +79,7 @@ func CloneRange(dst *os.File, dstOffset int64, src *os.File, srcOffset, length i
 	})
 	runtime.KeepAlive(src)
 	runtime.KeepAlive(dst)
-	return fail("clone range", dst.Name(), err)
-}
-
-// fileExtent holds selected fields of struct btrfs_file_extent_item. Offsets and lengths are in
-// bytes.
-type fileExtent struct {
-	kind          uint8 // BTRFS_FILE_EXTENT_*
-	compressed    bool
-	generation    uint64 // transaction that wrote it
-	offset        uint64 // in the file
-	length        uint64 // in the file
-	stored        uint64 // length on the disk or in the leaf
-	disk          uint64 // address on disk; 0 for a hole
-	decodedOffset uint64 // start of the referenced range within the decompressed extent
-}
-
-const (
-	extentInline   = 0 // BTRFS_FILE_EXTENT_INLINE
-	extentRegular  = 1 // BTRFS_FILE_EXTENT_REG
-	extentPrealloc = 2 // BTRFS_FILE_EXTENT_PREALLOC
-)
-
-// fileExtentOf decodes a file extent item. It returns false for a truncated item or another type.
-func fileExtentOf(it item) (fileExtent, bool) {
-	const header, size = 21, 53
-	b := it.data
-	if it.kind != typeExtentData || len(b) < header {
-		return fileExtent{}, false
-	}
-	u64 := func(at int) uint64 { return binary.LittleEndian.Uint64(b[at:]) }
-	e := fileExtent{kind: b[20], compressed: b[16] != 0, generation: u64(0), offset: it.offset}
-	if e.kind == extentInline {
-		e.length, e.stored = u64(8), uint64(len(b)-header)
-		return e, true
-	}
-	if len(b) < size {
-		return fileExtent{}, false
-	}
-	e.disk, e.stored, e.decodedOffset, e.length = u64(21), u64(29), u64(37), u64(45)
-	return e, true
+	return sys.Fail("clone range", dst.Name(), err)
 }
 
 // Extent is a byte range of a file that contains data.
@@ -134,8 +97,8 @@ type Extent struct {
 func Written(dir *os.File, since, first, last uint64) iter.Seq2[Extent, error] {
 	const own = 0 // the tree of dir
 	return func(yield func(Extent, error) bool) {
-		end := key{id: last, kind: math.MaxUint8, offset: math.MaxUint64}
-		for it, err := range searchSince(dir, own, since, key{id: first}, end) {
+		end := fstree.Key{Id: last, Kind: math.MaxUint8, Offset: math.MaxUint64}
+		for it, err := range fstree.SearchSince(dir, own, since, fstree.Key{Id: first}, end) {
 			if err != nil {
 				yield(Extent{}, err)
 				return
@@ -149,8 +112,8 @@ func Written(dir *os.File, since, first, last uint64) iter.Seq2[Extent, error] {
 
 // writtenSince decodes an extent item and reports whether it has data from transaction since or
 // later.
-func writtenSince(it item, since uint64) (Extent, bool) {
-	e, ok := fileExtentOf(it)
-	hasData := e.kind == extentInline || e.kind == extentRegular && e.disk != 0
-	return Extent{it.id, int64(e.offset), int64(e.length)}, ok && hasData && e.generation >= since
+func writtenSince(it fstree.Item, since uint64) (Extent, bool) {
+	e, ok := fstree.FileExtentOf(it)
+	hasData := e.Kind == fstree.ExtentInline || e.Kind == fstree.ExtentRegular && e.Disk != 0
+	return Extent{it.Id, int64(e.Offset), int64(e.Length)}, ok && hasData && e.Generation >= since
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // FileID returns a value that identifies an inode together with its data, without reading the data. It is equal in a
@@ -17,24 +19,24 @@ import (
 //
 // It returns 0 if the inode is gone, the directory is not on btrfs, or the caller lacks CAP_SYS_ADMIN.
 func FileID(subvolume *os.File, number uint64) (uint64, error) {
-	inode, err := fileTree{subvolume, ownTree}.inode(number)
+	inode, err := fstree.Tree{Root: subvolume, Id: fstree.OwnTree}.FileInode(number)
 	if errors.Is(err, unix.ENOTTY) || errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrNotBtrfs) {
 		return 0, nil
 	}
-	if err != nil || inode.number == 0 {
+	if err != nil || inode.Number == 0 {
 		return 0, err
 	}
 	// The errors of a hash are always nil.
 	hash := sha256.New()
 	hash.Write(binary.LittleEndian.AppendUint64(nil, number))
-	hash.Write(binary.LittleEndian.AppendUint64(nil, inode.created))
-	hash.Write(inode.born[:])
-	for it, err := range search(subvolume, ownTree, key{number, typeExtentData, 0}, key{number, typeExtentData, math.MaxUint64}) {
+	hash.Write(binary.LittleEndian.AppendUint64(nil, inode.Created))
+	hash.Write(inode.Born[:])
+	for it, err := range fstree.Search(subvolume, fstree.OwnTree, fstree.Key{Id: number, Kind: fstree.TypeExtentData, Offset: 0}, fstree.Key{Id: number, Kind: fstree.TypeExtentData, Offset: math.MaxUint64}) {
 		if err != nil {
 			return 0, err
 		}
-		hash.Write(binary.LittleEndian.AppendUint64(nil, it.offset))
-		hash.Write(it.data)
+		hash.Write(binary.LittleEndian.AppendUint64(nil, it.Offset))
+		hash.Write(it.Data)
 	}
 	return binary.LittleEndian.Uint64(hash.Sum(nil)), nil
 }

@@ -10,27 +10,28 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestForeign_ListsUnmodifiedSnapshots(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "photos")
-	must(t, os.WriteFile(filepath.Join(p.Path(), "photos/a"), []byte("a"), 0o600))
-	snapshot(t, p, share, "task") // btrmesh's own
-	dir, source := openDir(t, p.Path()), openDir(t, filepath.Join(p.Path(), "photos"))
-	must(t, btrfs.CreateSnapshot(dir, "writable", source, false))
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "photos")
+	pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "photos/a"), []byte("a"), 0o600))
+	pooltest.Snapshot(t, p, share, "task") // btrmesh's own
+	dir, source := pooltest.OpenDir(t, p.Path()), pooltest.OpenDir(t, filepath.Join(p.Path(), "photos"))
+	pooltest.Must(t, btrfs.CreateSnapshot(dir, "writable", source, false))
 	for _, name := range []string{"older", "changed", "newer"} {
-		must(t, btrfs.CreateSnapshot(dir, name, source, true))
+		pooltest.Must(t, btrfs.CreateSnapshot(dir, name, source, true))
 	}
 	time.Sleep(20 * time.Millisecond) // ctime has a resolution of up to 10 ms
-	changed := openDir(t, filepath.Join(p.Path(), "changed"))
-	must(t, btrfs.SetReadOnly(changed, false))
-	must(t, os.WriteFile(filepath.Join(p.Path(), "changed/a"), []byte("b"), 0o600))
-	must(t, btrfs.SetReadOnly(changed, true))
+	changed := pooltest.OpenDir(t, filepath.Join(p.Path(), "changed"))
+	pooltest.Must(t, btrfs.SetReadOnly(changed, false))
+	pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "changed/a"), []byte("b"), 0o600))
+	pooltest.Must(t, btrfs.SetReadOnly(changed, true))
 
 	all := func(btrfs.Snapshot) bool { return true }
 	found, err := p.Foreign(t.Context(), all)
-	must(t, err)
+	pooltest.Must(t, err)
 	var names []string
 	for _, s := range found {
 		names = append(names, s.Name)

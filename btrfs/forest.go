@@ -6,20 +6,14 @@ import (
 	"errors"
 	"os"
 	"path"
-	"runtime"
-	"strings"
 	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-)
 
-// location identifies a directory by subvolume ID and path within that subvolume. The subvolume's
-// root has the empty path.
-type location struct {
-	tree uint64
-	path string
-}
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
+)
 
 // tree is a subvolume's entry in the root tree.
 type tree struct {
@@ -38,8 +32,8 @@ func readForest(ctx context.Context, fs *os.File) (forest, error) { return readF
 // readForestSince is like readForest, but may omit items that were last written before transaction since.
 func readForestSince(ctx context.Context, fs *os.File, since uint64) (forest, error) {
 	f := forest{}
-	last := key{lastFreeID, typeRootBackref, ^uint64(0)}
-	for it, err := range searchSince(fs, treeRoots, since, key{id: treeTop, kind: typeRootItem}, last) {
+	last := fstree.Key{Id: fstree.LastFreeID, Kind: fstree.TypeRootBackref, Offset: ^uint64(0)}
+	for it, err := range fstree.SearchSince(fs, fstree.TreeRoots, since, fstree.Key{Id: fstree.TreeTop, Kind: fstree.TypeRootItem}, last) {
 		if err != nil {
 			return nil, err
 		}
@@ -62,7 +56,7 @@ func readEnclosing(fs *os.File, id uint64) (forest, error) {
 
 // readEnclosing adds one subvolume and those that enclose it, unless f has them.
 func (f forest) readEnclosing(fs *os.File, id uint64) error {
-	for id >= rootInode && f[id] == nil {
+	for id >= fstree.RootInode && f[id] == nil {
 		if err := f.read(fs, id); err != nil {
 			return err
 		}
@@ -73,7 +67,7 @@ func (f forest) readEnclosing(fs *os.File, id uint64) error {
 
 // read adds one subvolume, if it exists.
 func (f forest) read(fs *os.File, id uint64) error {
-	for it, err := range search(fs, treeRoots, key{id, typeRootItem, 0}, key{id, typeRootBackref, ^uint64(0)}) {
+	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: id, Kind: fstree.TypeRootItem, Offset: 0}, fstree.Key{Id: id, Kind: fstree.TypeRootBackref, Offset: ^uint64(0)}) {
 		if err != nil {
 			return err
 		}
@@ -85,27 +79,27 @@ func (f forest) read(fs *os.File, id uint64) error {
 // defaultSubvolume returns the ID of the subvolume that a mount without options shows.
 func defaultSubvolume(fs *os.File) (uint64, error) {
 	const dir = 6 // BTRFS_ROOT_TREE_DIR_OBJECTID, whose only entry is "default"
-	for it, err := range search(fs, treeRoots, key{dir, typeDirItem, 0}, key{dir, typeDirItem, ^uint64(0)}) {
+	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: dir, Kind: fstree.TypeDirItem, Offset: 0}, fstree.Key{Id: dir, Kind: fstree.TypeDirItem, Offset: ^uint64(0)}) {
 		if err != nil {
 			return 0, err
 		}
-		if len(it.data) >= 8 {
-			return binary.LittleEndian.Uint64(it.data), nil
+		if len(it.Data) >= 8 {
+			return binary.LittleEndian.Uint64(it.Data), nil
 		}
 	}
-	return treeTop, nil
+	return fstree.TreeTop, nil
 }
 
 // add records a subvolume's root item or back reference. It ignores other items.
-func (f forest) add(it item) {
-	if it.id != treeTop && (it.id < rootInode || it.id > lastFreeID) {
+func (f forest) add(it fstree.Item) {
+	if it.Id != fstree.TreeTop && (it.Id < fstree.RootInode || it.Id > fstree.LastFreeID) {
 		return
 	}
-	switch it.kind {
-	case typeRootItem:
-		f.at(it.id).readRootItem(it.data)
-	case typeRootBackref:
-		f.at(it.id).readRootRef(it.offset, it.data)
+	switch it.Kind {
+	case fstree.TypeRootItem:
+		f.at(it.Id).readRootItem(it.Data)
+	case fstree.TypeRootBackref:
+		f.at(it.Id).readRootRef(it.Offset, it.Data)
 	}
 }
 
@@ -137,40 +131,30 @@ func (t *tree) readRootItem(b []byte) {
 	t.STransID, t.RTransID = le.Uint64(b[311:]), le.Uint64(b[319:])
 	for i, field := range []*time.Time{&t.CTime, &t.OTime, &t.STime, &t.RTime} {
 		at := b[327+12*i:]
-		*field = timespec{sec: le.Uint64(at), nsec: le.Uint32(at[8:])}.time()
+		*field = sys.Timespec{Sec: le.Uint64(at), Nsec: le.Uint32(at[8:])}.Time()
 	}
 }
 
-// readRootRef reads struct btrfs_root_ref: directory, sequence, length, name.
+// readRootRef reads the directory entry of t in the subvolume parent.
 func (t *tree) readRootRef(parent uint64, b []byte) {
-	const headerSize = 18
-	if len(b) < headerSize {
-		return
-	}
-	n := int(binary.LittleEndian.Uint16(b[16:]))
-	if len(b) < headerSize+n || checkName(string(b[headerSize:headerSize+n])) != nil {
+	entry, ok := fstree.RootRefOf(b)
+	if !ok {
 		return
 	}
 	t.ParentID, t.linked = parent, true
-	t.dir, t.name = binary.LittleEndian.Uint64(b), string(b[headerSize:headerSize+n])
+	t.dir, t.name = entry.Dir, entry.Name
 }
-
-// dirPath returns the path of a directory within its subvolume, or "" for the root.
-type dirPath func(inode) (string, error)
-
-// inode is an inode number in a subvolume.
-type inode struct{ tree, number uint64 }
 
 // below returns the paths of the subvolumes under base, relative to base and keyed by ID. It omits
 // base itself and concurrently deleted subvolumes. If some directories are unreadable, it returns
 // the remaining paths together with one of the errors.
-func (f forest) below(base location, find dirPath) (map[uint64]string, error) {
+func (f forest) below(base fstree.Location, find fstree.DirPath) (map[uint64]string, error) {
 	return f.selectBelow(base, find, func(*tree) bool { return true })
 }
 
 // selectBelow is like below for the subvolumes that want accepts. Each directory
 // costs a system call, so callers skip the subvolumes they do not need.
-func (f forest) selectBelow(base location, find dirPath, want func(*tree) bool) (map[uint64]string, error) {
+func (f forest) selectBelow(base fstree.Location, find fstree.DirPath, want func(*tree) bool) (map[uint64]string, error) {
 	find = memoizeDirPath(find)
 	paths := make(map[uint64]string)
 	var failed error
@@ -192,21 +176,21 @@ func (f forest) selectBelow(base location, find dirPath, want func(*tree) bool) 
 // nameOf returns the path of a subvolume relative to base or, if it is elsewhere, to the top level.
 // It returns ENOENT for an unreachable subvolume. The walk is bounded because a corrupt file system
 // could contain a cycle.
-func (f forest) nameOf(base location, id uint64, find dirPath) (name string, elsewhere bool, err error) {
+func (f forest) nameOf(base fstree.Location, id uint64, find fstree.DirPath) (name string, elsewhere bool, err error) {
 	for range len(f) {
 		t := f[id]
 		if t == nil || !t.linked {
 			break
 		}
-		dir, err := find(inode{t.ParentID, t.dir})
+		dir, err := find(fstree.InodeID{Tree: t.ParentID, Number: t.dir})
 		if err != nil {
 			return "", false, err
 		}
 		name = path.Join(dir, t.name, name)
-		if rel, ok := cutDir(name, base.path); ok && t.ParentID == base.tree {
+		if rel, ok := sys.CutDir(name, base.Path); ok && t.ParentID == base.Tree {
 			return rel, false, nil
 		}
-		if t.ParentID == treeTop {
+		if t.ParentID == fstree.TreeTop {
 			return name, true, nil
 		}
 		id = t.ParentID
@@ -214,21 +198,13 @@ func (f forest) nameOf(base location, id uint64, find dirPath) (name string, els
 	return "", false, unix.ENOENT
 }
 
-// cutDir removes dir from the front of p, if p is below it.
-func cutDir(p, dir string) (string, bool) {
-	if dir == "" {
-		return p, true
-	}
-	return strings.CutPrefix(p, dir+"/")
-}
-
-func memoizeDirPath(find dirPath) dirPath {
+func memoizeDirPath(find fstree.DirPath) fstree.DirPath {
 	type answer struct {
 		path string
 		err  error
 	}
-	known := make(map[inode]answer)
-	return func(i inode) (string, error) {
+	known := make(map[fstree.InodeID]answer)
+	return func(i fstree.InodeID) (string, error) {
 		a, ok := known[i]
 		if !ok {
 			a.path, a.err = find(i)
@@ -238,41 +214,4 @@ func memoizeDirPath(find dirPath) dirPath {
 	}
 }
 
-// lookupArgs is struct btrfs_ioctl_ino_lookup_args.
-type lookupArgs struct {
-	tree, inode uint64
-	name        [4080]byte
-}
-
-var _ = [1]struct{}{}[unsafe.Sizeof(lookupArgs{})-4096]
-
-// lookupDir asks the kernel for the path of a directory. Tree 0 means the subvolume that contains
-// fs; the result has its actual ID.
-func lookupDir(fs *os.File, i inode) (location, error) {
-	args := lookupArgs{tree: i.tree, inode: i.number}
-	if err := ioctl(fs, iocInoLookup, unsafe.Pointer(&args)); err != nil {
-		return location{}, failIoctl("look up directory", fs.Name(), err)
-	}
-	return location{args.tree, strings.TrimSuffix(unix.ByteSliceToString(args.name[:]), "/")}, nil
-}
-
-// findDir returns a dirPath that queries the kernel.
-func findDir(fs *os.File) dirPath {
-	return func(i inode) (string, error) {
-		if i.number == rootInode {
-			return "", nil
-		}
-		at, err := lookupDir(fs, i)
-		return at.path, err
-	}
-}
-
-// locationOf returns the current location of dir.
-func locationOf(dir *os.File) (location, error) {
-	var st unix.Stat_t
-	if err := unix.Fstat(int(dir.Fd()), &st); err != nil {
-		return location{}, fail("inspect", dir.Name(), err)
-	}
-	runtime.KeepAlive(dir)
-	return lookupDir(dir, inode{0, st.Ino})
-}
+var _ = [1]struct{}{}[unsafe.Sizeof(fstree.LookupArgs{})-4096]

@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // addSubvolume adds a subvolume from items in the kernel's format.
@@ -18,19 +20,19 @@ func (f forest) addSubvolume(id, parent, dir uint64, name string, flags uint64) 
 	binary.LittleEndian.PutUint64(root[208:], flags)
 	binary.LittleEndian.PutUint64(root[239:], 7)
 	root[247] = byte(id)
-	f.add(item{key: key{id, typeRootItem, 0}, data: root})
+	f.add(fstree.Item{Key: fstree.Key{Id: id, Kind: fstree.TypeRootItem, Offset: 0}, Data: root})
 	if name == "" {
 		return
 	}
 	ref := make([]byte, 18, 18+len(name))
 	binary.LittleEndian.PutUint64(ref, dir)
 	binary.LittleEndian.PutUint16(ref[16:], uint16(len(name)))
-	f.add(item{key: key{id, typeRootBackref, parent}, data: append(ref, name...)})
+	f.add(fstree.Item{Key: fstree.Key{Id: id, Kind: fstree.TypeRootBackref, Offset: parent}, Data: append(ref, name...)})
 }
 
-// dirs returns a dirPath backed by a map.
-func dirs(known map[inode]string) dirPath {
-	return func(i inode) (string, error) {
+// dirs returns a DirPath backed by a map.
+func dirs(known map[fstree.InodeID]string) fstree.DirPath {
+	return func(i fstree.InodeID) (string, error) {
 		p, ok := known[i]
 		if !ok {
 			return "", unix.ENOENT
@@ -39,22 +41,22 @@ func dirs(known map[inode]string) dirPath {
 	}
 }
 
-func sampleForest() (forest, dirPath) {
+func sampleForest() (forest, fstree.DirPath) {
 	f := forest{}
-	f.addSubvolume(treeTop, 0, 0, "", 0)
-	f.addSubvolume(256, treeTop, 256, "photos", 0)
+	f.addSubvolume(fstree.TreeTop, 0, 0, "", 0)
+	f.addSubvolume(256, fstree.TreeTop, 256, "photos", 0)
 	f.addSubvolume(257, 256, 300, "raw", 0)
-	f.addSubvolume(258, treeTop, 301, "20261123T100000Z", rootReadOnly)
-	f.addSubvolume(259, treeTop, 301, "mine", rootReadOnly)
-	f.addSubvolume(260, treeTop, 301, "20261123T100000.500Z", 0)
-	f.addSubvolume(265, treeTop, 301, "20261123T110000Z", rootReadOnly)
-	f.addSubvolume(261, 0, 0, "", 0)             // deleted
-	f.addSubvolume(262, treeTop, 999, "lost", 0) // its directory has vanished
+	f.addSubvolume(258, fstree.TreeTop, 301, "20261123T100000Z", rootReadOnly)
+	f.addSubvolume(259, fstree.TreeTop, 301, "mine", rootReadOnly)
+	f.addSubvolume(260, fstree.TreeTop, 301, "20261123T100000.500Z", 0)
+	f.addSubvolume(265, fstree.TreeTop, 301, "20261123T110000Z", rootReadOnly)
+	f.addSubvolume(261, 0, 0, "", 0)                    // deleted
+	f.addSubvolume(262, fstree.TreeTop, 999, "lost", 0) // its directory has vanished
 	f.addSubvolume(263, 264, 256, "round", 0)
 	f.addSubvolume(264, 263, 256, "about", 0)
-	return f, dirs(map[inode]string{
-		{treeTop, 256}: "", {256, 300}: "2025/may", {treeTop, 301}: ".btrmesh/snapshots/" + UUID{}.String(),
-		{263, 256}: "", {264, 256}: "",
+	return f, dirs(map[fstree.InodeID]string{
+		{Tree: fstree.TreeTop, Number: 256}: "", {Tree: 256, Number: 300}: "2025/may", {Tree: fstree.TreeTop, Number: 301}: ".btrmesh/snapshots/" + UUID{}.String(),
+		{Tree: 263, Number: 256}: "", {Tree: 264, Number: 256}: "",
 	})
 }
 
@@ -64,16 +66,16 @@ var samplePath = snapshotsPath + "/" + UUID{}.String() + "/"
 func TestForest_Below(t *testing.T) {
 	f, find := sampleForest()
 	for name, c := range map[string]struct {
-		base location
+		base fstree.Location
 		want map[uint64]string
 	}{
-		"top level": {location{treeTop, ""}, map[uint64]string{
+		"top level": {fstree.Location{Tree: fstree.TreeTop, Path: ""}, map[uint64]string{
 			256: "photos", 257: "photos/2025/may/raw", 258: samplePath + "20261123T100000Z",
 			259: samplePath + "mine", 260: samplePath + "20261123T100000.500Z", 265: samplePath + "20261123T110000Z",
 		}},
-		"subvolume":              {location{256, ""}, map[uint64]string{257: "2025/may/raw"}},
-		"directory":              {location{256, "2025"}, map[uint64]string{257: "may/raw"}},
-		"partial directory name": {location{256, "20"}, map[uint64]string{}},
+		"subvolume":              {fstree.Location{Tree: 256, Path: ""}, map[uint64]string{257: "2025/may/raw"}},
+		"directory":              {fstree.Location{Tree: 256, Path: "2025"}, map[uint64]string{257: "may/raw"}},
+		"partial directory name": {fstree.Location{Tree: 256, Path: "20"}, map[uint64]string{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := f.below(c.base, find)
@@ -89,8 +91,8 @@ func TestForest_Below(t *testing.T) {
 
 func TestForest_SkipsUnreadableDirectory(t *testing.T) {
 	f, find := sampleForest()
-	got, err := f.below(location{treeTop, ""}, func(at inode) (string, error) {
-		if at.tree == 256 {
+	got, err := f.below(fstree.Location{Tree: fstree.TreeTop, Path: ""}, func(at fstree.InodeID) (string, error) {
+		if at.Tree == 256 {
 			return "", unix.EIO
 		}
 		return find(at)
@@ -102,7 +104,7 @@ func TestForest_SkipsUnreadableDirectory(t *testing.T) {
 
 func TestForest_SeparatesSharesFromSnapshots(t *testing.T) {
 	f, find := sampleForest()
-	paths, err := f.below(location{treeTop, ""}, find)
+	paths, err := f.below(fstree.Location{Tree: fstree.TreeTop, Path: ""}, find)
 	if err != nil {
 		t.Fatal(err)
 	}

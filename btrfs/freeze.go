@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/openfiles"
 )
@@ -33,9 +35,9 @@ func (p *Pool) Freeze(ctx context.Context, share Share) error {
 func (p *Pool) Thaw(ctx context.Context, share Share) error { return p.setFrozen(ctx, share, false) }
 
 func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
-	dir, err := p.openKnown(share.ID, share.UUID)
+	dir, err := p.OpenKnown(share.ID, share.UUID)
 	if err != nil {
-		return fail("open share", p.path+"/"+share.Name, err)
+		return sys.Fail("open share", p.path+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	if err := SetReadOnly(dir, frozen); err != nil || !frozen {
@@ -50,25 +52,25 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 // checkNoWriters tests every file with a lease. The list of processes would be faster, but it lacks the files that the
 // kernel holds.
 func checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error {
-	tree := fileTree{subvolume, share.ID}
-	number, err := tree.findOpenFile(ctx, openfiles.Counter(ctx, share.Name))
+	tree := fstree.Tree{Root: subvolume, Id: share.ID}
+	number, err := tree.FindOpenFile(ctx, openfiles.Counter(ctx, share.Name))
 	if err != nil {
 		return fmt.Errorf("check %s for open files: %w", share.Name, err)
 	}
 	if number != 0 {
-		return tree.inUse(share.Name, number, writersOf(ctx, subvolume, anyInode))
+		return NewInUseError(tree, share.Name, number, fstree.WritersOf(ctx, subvolume, fstree.AnyInode))
 	}
 	return nil
 }
 
-// inUse returns the error for a file that is open for writing.
-func (t fileTree) inUse(share string, number uint64, writers []string) *InUseError {
+// NewInUseError returns the error for a file that is open for writing.
+func NewInUseError(t fstree.Tree, share string, number uint64, writers []string) *InUseError {
 	if len(writers) == 0 {
 		hidden := "a hidden process"
 		if container.IsInside() {
 			hidden = `a process of the host, which "pid: host" in compose.yaml would name`
 		}
-		writers = []string{fmt.Sprintf("a loop device, the NFS server or %s (%q)", hidden, t.describe(number, ""))}
+		writers = []string{fmt.Sprintf("a loop device, the NFS server or %s (%q)", hidden, t.Describe(number, ""))}
 	}
 	return &InUseError{Share: share, By: writers}
 }

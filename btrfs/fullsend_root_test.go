@@ -17,25 +17,26 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 // mixedSnapshot snapshots a new share with all file types, many shared extents and partly
 // overwritten large extents.
 func mixedSnapshot(t *testing.T, p *btrfs.Pool) btrfs.Snapshot {
 	t.Helper()
-	share := newShare(t, p, "a")
+	share := pooltest.NewShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, btrfstest.Mutate(dir, 5, 400))
-	must(t, errors.Join(btrfstest.Fill(dir+"/small", 300, 10, 16_000, 1), btrfstest.Fill(dir+"/big", 2, 3<<20, 5<<20, 2)))
-	must(t, writeTextFiles(dir+"/text"))
+	pooltest.Must(t, btrfstest.Mutate(dir, 5, 400))
+	pooltest.Must(t, errors.Join(btrfstest.Fill(dir+"/small", 300, 10, 16_000, 1), btrfstest.Fill(dir+"/big", 2, 3<<20, 5<<20, 2)))
+	pooltest.Must(t, writeTextFiles(dir+"/text"))
 	for i := range 20 {
 		copied, err := os.Create(fmt.Sprintf("%s/copy %d", dir, i))
-		must(t, err)
-		from := openDir(t, fmt.Sprintf("%s/small/d0000/f%06d", dir, 3*i))
-		must(t, errors.Join(btrfs.CloneRange(copied, 0, from, 0, 0), copied.Close()))
-		must(t, randomize(fmt.Sprintf("%s/big/d0000/f%06d", dir, i%2), int64(i)*77_777, 5000))
+		pooltest.Must(t, err)
+		from := pooltest.OpenDir(t, fmt.Sprintf("%s/small/d0000/f%06d", dir, 3*i))
+		pooltest.Must(t, errors.Join(btrfs.CloneRange(copied, 0, from, 0, 0), copied.Close()))
+		pooltest.Must(t, randomize(fmt.Sprintf("%s/big/d0000/f%06d", dir, i%2), int64(i)*77_777, 5000))
 	}
-	return snapshot(t, p, share, "task")
+	return pooltest.Snapshot(t, p, share, "task")
 }
 
 // The test corrupts a file's data on disk.
@@ -54,21 +55,21 @@ func TestSend_ReportsUnreadableFile(t *testing.T) {
 
 func sendCorrupted(t *testing.T, mountOptions string, r btrfs.SendRequest) {
 	t.Helper()
-	image := newImage(t)
-	p := openPool(t, mount(t, image, mountOptions))
-	share := newShare(t, p, "a")
+	image := pooltest.NewImage(t)
+	p := pooltest.OpenPool(t, pooltest.Mount(t, image, mountOptions))
+	share := pooltest.NewShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, btrfstest.Fill(dir, 50, 5000, 16_000, 1))
-	must(t, os.Mkdir(dir+"/in here", 0o755))
+	pooltest.Must(t, btrfstest.Fill(dir, 50, 5000, 16_000, 1))
+	pooltest.Must(t, os.Mkdir(dir+"/in here", 0o755))
 	text := bytes.Repeat([]byte("what will be found on the disk; "), 5000)
-	must(t, os.WriteFile(dir+"/in here/corrupt", text, 0o644))
-	must(t, btrfstest.Fill(dir+"/more", 50, 5000, 16_000, 2))
-	snap := snapshot(t, p, share, "task")
-	must(t, p.SyncFS())
+	pooltest.Must(t, os.WriteFile(dir+"/in here/corrupt", text, 0o644))
+	pooltest.Must(t, btrfstest.Fill(dir+"/more", 50, 5000, 16_000, 2))
+	snap := pooltest.Snapshot(t, p, share, "task")
+	pooltest.Must(t, p.SyncFS())
 	extents, err := btrfstest.Extents(dir + "/in here/corrupt")
-	must(t, err)
+	pooltest.Must(t, err)
 	corrupt(t, p, image, extents[0])
-	must(t, os.WriteFile("/proc/sys/vm/drop_caches", []byte("1"), 0))
+	pooltest.Must(t, os.WriteFile("/proc/sys/vm/drop_caches", []byte("1"), 0))
 
 	r.Snapshot = snap.UUID
 	var stream bytes.Buffer
@@ -76,7 +77,7 @@ func sendCorrupted(t *testing.T, mountOptions string, r btrfs.SendRequest) {
 	if err == nil || !strings.Contains(err.Error(), `"in here/corrupt"`) {
 		t.Errorf("error is %v, want one that names the file", err)
 	}
-	wantError(t, err, unix.EIO)
+	pooltest.WantError(t, err, unix.EIO)
 	wantUnfinished(t, stream.Bytes())
 }
 
@@ -85,19 +86,19 @@ func corrupt(t *testing.T, p *btrfs.Pool, image string, e btrfstest.Extent) {
 	t.Helper()
 	at := onDevice(t, p, e.Physical)
 	f, err := os.OpenFile(image, os.O_RDWR, 0)
-	must(t, err)
+	pooltest.Must(t, err)
 	_, err = f.WriteAt([]byte("broken"), at+100)
-	must(t, errors.Join(err, f.Sync(), f.Close()))
+	pooltest.Must(t, errors.Join(err, f.Sync(), f.Close()))
 }
 
 // onDevice maps a logical address to a device offset in a single-device pool.
 func onDevice(t *testing.T, p *btrfs.Pool, logical uint64) int64 {
 	t.Helper()
 	out, err := exec.Command("findmnt", "-no", "SOURCE", p.Path()).Output()
-	must(t, err)
+	pooltest.Must(t, err)
 	device := strings.TrimSpace(string(out))
 	dump, err := exec.Command("btrfs", "inspect-internal", "dump-tree", "-t", "chunk", device).Output()
-	must(t, err)
+	pooltest.Must(t, err)
 	var begin, length, stripe uint64
 	for line := range strings.Lines(string(dump)) {
 		line = strings.TrimSpace(line)
@@ -138,7 +139,7 @@ func wantUnfinished(t *testing.T, stream []byte) {
 //test:full
 func TestEstimate_MixedFullStream(t *testing.T) {
 	for _, mount := range []string{"", "compress=zstd"} {
-		p := newPool(t, mount)
+		p := pooltest.NewPool(t, mount)
 		snap := mixedSnapshot(t, p)
 		for _, r := range formats {
 			r.Snapshot = snap.UUID

@@ -15,34 +15,35 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 // changes returns named operations on a share that contains a 4096-byte "file", and whether each
 // counts as a change.
 func changes() map[string]change {
 	return map[string]change{
-		"nothing":          {func(string) error { return nil }, false},
-		"write":            {overwrite, true},
-		"append":           {appendTo, true},
-		"write in place":   {writeInPlace, true},
-		"mapped write":     {writeMapped, true},
-		"truncation":       {func(dir string) error { return os.Truncate(dir+"/file", 10) }, true},
-		"hole":             {punch, true},
-		"mode":             {func(dir string) error { return os.Chmod(dir+"/file", 0o640) }, true},
-		"owner":            {func(dir string) error { return os.Chown(dir+"/file", 7, 7) }, true},
-		"times":            {func(dir string) error { return os.Chtimes(dir+"/file", taken, taken) }, true},
-		"attribute":        {func(dir string) error { return unix.Setxattr(dir+"/file", "user.a", []byte("b"), 0) }, true},
-		"attribute of top": {func(dir string) error { return unix.Setxattr(dir, "user.a", []byte("b"), 0) }, true},
-		"rename":           {func(dir string) error { return os.Rename(dir+"/file", dir+"/new") }, true},
-		"removal":          {func(dir string) error { return os.Remove(dir + "/file") }, true},
-		"link":             {func(dir string) error { return os.Link(dir+"/file", dir+"/link") }, true},
-		"directory":        {func(dir string) error { return os.Mkdir(dir+"/dir", 0o755) }, true},
-		"node":             {func(dir string) error { return unix.Mkfifo(dir+"/fifo", 0o600) }, true},
-		"clone":            {cloneInto, true},
-		"write after sync": {writeAfterSync, true},
-		"read":             {readBack, false},
-		"other snapshot":   {snapshotOf, false},
-		"write next to it": {func(dir string) error { return overwrite(filepath.Dir(dir)) }, false},
+		"nothing":          {do: func(string) error { return nil }, changed: false},
+		"write":            {do: overwrite, changed: true},
+		"append":           {do: appendTo, changed: true},
+		"write in place":   {do: writeInPlace, changed: true},
+		"mapped write":     {do: writeMapped, changed: true},
+		"truncation":       {do: func(dir string) error { return os.Truncate(dir+"/file", 10) }, changed: true},
+		"hole":             {do: punch, changed: true},
+		"mode":             {do: func(dir string) error { return os.Chmod(dir+"/file", 0o640) }, changed: true},
+		"owner":            {do: func(dir string) error { return os.Chown(dir+"/file", 7, 7) }, changed: true},
+		"times":            {do: func(dir string) error { return os.Chtimes(dir+"/file", pooltest.Taken, pooltest.Taken) }, changed: true},
+		"attribute":        {do: func(dir string) error { return unix.Setxattr(dir+"/file", "user.a", []byte("b"), 0) }, changed: true},
+		"attribute of top": {do: func(dir string) error { return unix.Setxattr(dir, "user.a", []byte("b"), 0) }, changed: true},
+		"rename":           {do: func(dir string) error { return os.Rename(dir+"/file", dir+"/new") }, changed: true},
+		"removal":          {do: func(dir string) error { return os.Remove(dir + "/file") }, changed: true},
+		"link":             {do: func(dir string) error { return os.Link(dir+"/file", dir+"/link") }, changed: true},
+		"directory":        {do: func(dir string) error { return os.Mkdir(dir+"/dir", 0o755) }, changed: true},
+		"node":             {do: func(dir string) error { return unix.Mkfifo(dir+"/fifo", 0o600) }, changed: true},
+		"clone":            {do: cloneInto, changed: true},
+		"write after sync": {do: writeAfterSync, changed: true},
+		"read":             {do: readBack, changed: false},
+		"other snapshot":   {do: snapshotOf, changed: false},
+		"write next to it": {do: func(dir string) error { return overwrite(filepath.Dir(dir)) }, changed: false},
 	}
 }
 
@@ -52,14 +53,14 @@ type change struct {
 }
 
 func TestGeneration_DetectsChanges(t *testing.T) {
-	p := newPool(t, "noatime")
-	must(t, os.WriteFile(filepath.Join(p.Path(), "file"), make([]byte, 4096), 0o600))
+	p := pooltest.NewPool(t, "noatime")
+	pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "file"), make([]byte, 4096), 0o600))
 	for name, c := range changes() {
 		t.Run(name, func(t *testing.T) {
 			share, snap := snapshottedShare(t, p, name)
-			must(t, c.do(filepath.Join(p.Path(), name)))
+			pooltest.Must(t, c.do(filepath.Join(p.Path(), name)))
 			now, err := p.Generation(t.Context(), share)
-			must(t, err)
+			pooltest.Must(t, err)
 			if changed := now > snap.OTransID; changed != c.changed {
 				t.Errorf("generation is %d, the snapshot's otransid %d: changed is %v, want %v",
 					now, snap.OTransID, changed, c.changed)
@@ -73,14 +74,14 @@ func TestGeneration_DetectsChanges(t *testing.T) {
 //
 //test:full
 func TestPool_ToleratesConcurrentSnapshotDeletion(t *testing.T) {
-	p := newPool(t, "noatime")
+	p := pooltest.NewPool(t, "noatime")
 	share, _ := snapshottedShare(t, p, "share")
 	end := time.Now().Add(5 * time.Second)
 	var churn sync.WaitGroup
 	churn.Go(func() {
 		for i := 0; time.Now().Before(end); i++ {
 			wantNil(t, overwrite(filepath.Join(p.Path(), "share")))
-			other, err := p.Snapshot(t.Context(), share, "other", taken.Add(time.Duration(i)*time.Second))
+			other, err := p.Snapshot(t.Context(), share, "other", pooltest.Taken.Add(time.Duration(i)*time.Second))
 			wantNil(t, err)
 			wantNil(t, p.ReleaseSnapshot(t.Context(), other, other.Tasks[0]))
 		}
@@ -113,35 +114,35 @@ func TestGeneration_DetectsLogReplay(t *testing.T) {
 		"attribute of top", "rename", "link", "directory", "clone",
 	} {
 		t.Run(name, func(t *testing.T) {
-			file, crashed := newImage(t), filepath.Join(t.TempDir(), "crashed")
+			file, crashed := pooltest.NewImage(t), filepath.Join(t.TempDir(), "crashed")
 			var share btrfs.Share
 			var snap btrfs.Snapshot
 			t.Run("before", func(t *testing.T) {
-				p := openPool(t, mount(t, file, "noatime,commit=300"))
-				must(t, os.WriteFile(filepath.Join(p.Path(), "file"), make([]byte, 4096), 0o600))
+				p := pooltest.OpenPool(t, pooltest.Mount(t, file, "noatime,commit=300"))
+				pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "file"), make([]byte, 4096), 0o600))
 				share, snap = snapshottedShare(t, p, name)
-				must(t, changes()[name].do(filepath.Join(p.Path(), name)))
+				pooltest.Must(t, changes()[name].do(filepath.Join(p.Path(), name)))
 				fsyncAll(t, filepath.Join(p.Path(), name))
-				run(t, "cp", "--sparse=always", file, crashed)
+				pooltest.Run(t, "cp", "--sparse=always", file, crashed)
 			})
-			p := openPool(t, mount(t, crashed, "noatime"))
+			p := pooltest.OpenPool(t, pooltest.Mount(t, crashed, "noatime"))
 			now, err := p.Generation(t.Context(), share)
-			must(t, err)
+			pooltest.Must(t, err)
 			if now <= snap.OTransID {
 				t.Errorf("generation is %d, the snapshot's otransid %d", now, snap.OTransID)
 			}
-			must(t, snapshotOf(filepath.Join(p.Path(), name)))
+			pooltest.Must(t, snapshotOf(filepath.Join(p.Path(), name)))
 			again, err := p.Generation(t.Context(), share)
-			must(t, err)
+			pooltest.Must(t, err)
 			if again <= snap.OTransID {
 				t.Errorf("after another snapshot generation is %d, the otransid %d", again, snap.OTransID)
 			}
 
 			before := lastChange(t, p, snap)
-			replayed := lastChange(t, p, snapshot(t, p, share, "second"))
-			unchanged := lastChange(t, p, snapshot(t, p, share, "third"))
-			must(t, os.WriteFile(filepath.Join(p.Path(), name, "later"), nil, 0o600))
-			later := lastChange(t, p, snapshot(t, p, share, "fourth"))
+			replayed := lastChange(t, p, pooltest.Snapshot(t, p, share, "second"))
+			unchanged := lastChange(t, p, pooltest.Snapshot(t, p, share, "third"))
+			pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), name, "later"), nil, 0o600))
+			later := lastChange(t, p, pooltest.Snapshot(t, p, share, "fourth"))
 			if replayed <= before || unchanged != replayed || later <= replayed {
 				t.Errorf("last change: %d before the replay, %d after it, %d without a write, %d after one", before, replayed, unchanged, later)
 			}
@@ -152,7 +153,7 @@ func TestGeneration_DetectsLogReplay(t *testing.T) {
 func lastChange(t *testing.T, p *btrfs.Pool, snap btrfs.Snapshot) uint64 {
 	t.Helper()
 	transID, err := p.LastChange(t.Context(), snap)
-	must(t, err)
+	pooltest.Must(t, err)
 	return transID
 }
 
@@ -160,34 +161,34 @@ func lastChange(t *testing.T, p *btrfs.Pool, snap btrfs.Snapshot) uint64 {
 // snapshot of it.
 func snapshottedShare(t *testing.T, p *btrfs.Pool, name string) (btrfs.Share, btrfs.Snapshot) {
 	t.Helper()
-	share := newShare(t, p, name)
+	share := pooltest.NewShare(t, p, name)
 	dir := filepath.Join(p.Path(), name)
-	must(t, os.WriteFile(dir+"/file", make([]byte, 4096), 0o600))
-	must(t, os.WriteFile(dir+"/nocow", nil, 0o600))
-	run(t, "chattr", "+C", dir+"/nocow")
-	must(t, os.WriteFile(dir+"/nocow", make([]byte, 4096), 0o600))
-	return share, snapshot(t, p, share, "task")
+	pooltest.Must(t, os.WriteFile(dir+"/file", make([]byte, 4096), 0o600))
+	pooltest.Must(t, os.WriteFile(dir+"/nocow", nil, 0o600))
+	pooltest.Run(t, "chattr", "+C", dir+"/nocow")
+	pooltest.Must(t, os.WriteFile(dir+"/nocow", make([]byte, 4096), 0o600))
+	return share, pooltest.Snapshot(t, p, share, "task")
 }
 
 func fsyncAll(t *testing.T, dir string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
-	must(t, err)
+	pooltest.Must(t, err)
 	for _, e := range entries {
-		f := openDir(t, filepath.Join(dir, e.Name()))
-		must(t, f.Sync())
+		f := pooltest.OpenDir(t, filepath.Join(dir, e.Name()))
+		pooltest.Must(t, f.Sync())
 	}
-	must(t, openDir(t, dir).Sync())
+	pooltest.Must(t, pooltest.OpenDir(t, dir).Sync())
 }
 
 func TestGeneration_IgnoresOwnSnapshots(t *testing.T) {
-	p := newPool(t, "noatime")
-	share := newShare(t, p, "a")
-	must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), []byte("x"), 0o600))
+	p := pooltest.NewPool(t, "noatime")
+	share := pooltest.NewShare(t, p, "a")
+	pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), []byte("x"), 0o600))
 	for _, task := range []string{"one", "two", "three"} {
-		snap := snapshot(t, p, share, task)
+		snap := pooltest.Snapshot(t, p, share, task)
 		now, err := p.Generation(t.Context(), share)
-		must(t, err)
+		pooltest.Must(t, err)
 		if snap.OTransID < now {
 			t.Errorf("taking a snapshot raised the generation to %d, beyond %d", now, snap.OTransID)
 		}
@@ -195,21 +196,21 @@ func TestGeneration_IgnoresOwnSnapshots(t *testing.T) {
 }
 
 func TestGeneration_IgnoresForeignSnapshot(t *testing.T) {
-	p := newPool(t, "noatime")
-	share := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "noatime")
+	share := pooltest.NewShare(t, p, "a")
 	for i := range 3000 {
-		must(t, os.WriteFile(filepath.Join(p.Path(), "a", strconv.Itoa(i)), nil, 0o600))
+		pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "a", strconv.Itoa(i)), nil, 0o600))
 	}
-	snap := snapshot(t, p, share, "task")
-	must(t, snapshotOf(filepath.Join(p.Path(), "a")))
+	snap := pooltest.Snapshot(t, p, share, "task")
+	pooltest.Must(t, snapshotOf(filepath.Join(p.Path(), "a")))
 	now, err := p.Generation(t.Context(), share)
-	must(t, err)
+	pooltest.Must(t, err)
 	if now > snap.OTransID {
 		t.Errorf("generation is %d, the snapshot's otransid %d", now, snap.OTransID)
 	}
-	must(t, os.Chmod(filepath.Join(p.Path(), "a/1500"), 0o644))
+	pooltest.Must(t, os.Chmod(filepath.Join(p.Path(), "a/1500"), 0o644))
 	now, err = p.Generation(t.Context(), share)
-	must(t, err)
+	pooltest.Must(t, err)
 	if now <= snap.OTransID {
 		t.Errorf("after a change generation is %d, the snapshot's otransid %d", now, snap.OTransID)
 	}
@@ -217,15 +218,15 @@ func TestGeneration_IgnoresForeignSnapshot(t *testing.T) {
 
 // Commits dominate the cost. The test tolerates a few because the kernel also commits on its own.
 func TestGeneration_IdleShareDoesNotCommit(t *testing.T) {
-	p := newPool(t, "noatime")
-	share := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "noatime")
+	share := pooltest.NewShare(t, p, "a")
 	_, err := p.Generation(t.Context(), share)
-	must(t, err)
+	pooltest.Must(t, err)
 	before, start := commits(t, p), time.Now()
 	const rounds = 20
 	for range rounds {
 		_, err := p.Generation(t.Context(), share)
-		must(t, err)
+		pooltest.Must(t, err)
 	}
 	t.Logf("Generation takes %v", time.Since(start)/rounds)
 	if made := commits(t, p) - before; made >= rounds/2 {
@@ -237,9 +238,9 @@ func TestGeneration_IdleShareDoesNotCommit(t *testing.T) {
 func commits(t *testing.T, p *btrfs.Pool) int {
 	t.Helper()
 	text, err := os.ReadFile("/sys/fs/btrfs/" + p.UUID().String() + "/generation")
-	must(t, err)
+	pooltest.Must(t, err)
 	n, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	must(t, err)
+	pooltest.Must(t, err)
 	return n
 }
 

@@ -14,15 +14,16 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestOpenInode_WaitsForAFileThatIsBeingCreated(t *testing.T) {
 	const firstInode, files = 257, 5000
 	p := btrfstest.NewPool(t, btrfstest.PoolOptions{})
-	share := newShare(t, p, "share")
+	share := pooltest.NewShare(t, p, "share")
 	dir, err := os.Open(share.Path)
-	must(t, err)
-	defer func() { must(t, dir.Close()) }()
+	pooltest.Must(t, err)
+	defer func() { pooltest.Must(t, dir.Close()) }()
 	var created atomic.Uint64
 	var client sync.WaitGroup
 	defer client.Wait()
@@ -36,8 +37,8 @@ func TestOpenInode_WaitsForAFileThatIsBeingCreated(t *testing.T) {
 	for created.Load() < files {
 		fd, err := btrfs.OpenInode(dir, share.ID, firstInode+created.Load(), 0, unix.O_RDONLY)
 		if !errors.Is(err, unix.ENOENT) {
-			must(t, err)
-			must(t, unix.Close(fd))
+			pooltest.Must(t, err)
+			pooltest.Must(t, unix.Close(fd))
 		}
 	}
 }

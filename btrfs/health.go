@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Health is the state of a pool as reported by btrfs.
@@ -44,7 +46,7 @@ func (d Device) Errors() bool { return d.Write|d.Read|d.Flush|d.Corruption|d.Gen
 // mounts always fail that sync and are never reported as aborted.
 func (p *Pool) Health() (Health, error) {
 	h, err := healthOf(p.dir, p.sysfsDir())
-	return h, fail("read health of pool", p.path, err)
+	return h, sys.Fail("read health of pool", p.path, err)
 }
 
 func healthOf(dir *os.File, sysfsDir string) (h Health, err error) {
@@ -98,7 +100,7 @@ func healthOfDevices(dir *os.File, sysfsDir string) ([]Device, error) {
 	for _, d := range devices {
 		stats := devStats{id: d.id}
 		stats.items = uint64(len(stats.values))
-		if err := ioctl(dir, iocGetDevStats, unsafe.Pointer(&stats)); err != nil {
+		if err := sys.Ioctl(dir, sys.IocGetDevStats, unsafe.Pointer(&stats)); err != nil {
 			return nil, fmt.Errorf("error counters of device %d: %w", d.id, err)
 		}
 		missing, err := os.ReadFile(fmt.Sprintf("%s/devinfo/%d/missing", sysfsDir, d.id))

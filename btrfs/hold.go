@@ -11,6 +11,9 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Tasks of one share that are due at the same time use the same snapshot. Each task holds it with a
@@ -67,7 +70,7 @@ func parseHold(link, text string) (string, bool) {
 func addHold(dir *os.File, link string, share UUID, name string) error {
 	err := unix.Symlinkat(holdTarget(share, name), int(dir.Fd()), link)
 	runtime.KeepAlive(dir)
-	return fail("create link", dir.Name()+"/"+link, err)
+	return sys.Fail("create link", dir.Name()+"/"+link, err)
 }
 
 // findHold returns the name of the link in dir that holds a snapshot, or "" if there is none.
@@ -96,14 +99,14 @@ func (p *Pool) unlink(parent, dir, name string) error {
 	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTEMPTY) {
 		return nil
 	}
-	return fail("remove", path.Join(p.path, at, name), err)
+	return sys.Fail("remove", path.Join(p.path, at, name), err)
 }
 
 // readHold returns the target of the link name in dir, or "" if it is not a link.
 // It reads the link's extent because readlink(2) updates the access time, which
 // would make every listing write to the disk.
 func readHold(dir *os.File, name string) (text string, err error) {
-	defer wrapError("read hold", dir.Name()+"/"+name, &err)
+	defer sys.WrapError("read hold", dir.Name()+"/"+name, &err)
 	var st unix.Stat_t
 	err = unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW)
 	runtime.KeepAlive(dir)
@@ -114,13 +117,13 @@ func readHold(dir *os.File, name string) (text string, err error) {
 		return "", err
 	}
 	const own = 0 // the tree of dir
-	k := key{id: st.Ino, kind: typeExtentData}
-	for it, err := range search(dir, own, k, k) {
+	k := fstree.Key{Id: st.Ino, Kind: fstree.TypeExtentData}
+	for it, err := range fstree.Search(dir, own, k, k) {
 		if err != nil {
 			return "", err
 		}
-		if e, ok := fileExtentOf(it); ok && e.kind == extentInline {
-			return unix.ByteSliceToString(it.data[len(it.data)-int(e.stored):]), nil
+		if e, ok := fstree.FileExtentOf(it); ok && e.Kind == fstree.ExtentInline {
+			return unix.ByteSliceToString(it.Data[len(it.Data)-int(e.Stored):]), nil
 		}
 	}
 	return "", nil // removed concurrently
@@ -129,7 +132,7 @@ func readHold(dir *os.File, name string) (text string, err error) {
 // HoldSnapshot durably adds a hold on s for task. It is idempotent. It returns ErrNotSubvolume if s
 // no longer exists.
 func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err error) {
-	defer wrapError("hold snapshot", path.Join(task, s.Name), &err)
+	defer sys.WrapError("hold snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
 	if err := p.checkInPlace(ctx, s); err != nil {
@@ -174,7 +177,7 @@ func (p *Pool) checkInPlace(ctx context.Context, s Snapshot) error {
 // if task does not hold s. An already deleted snapshot is not an error. If a running send prevents
 // the deletion, it returns EPERM and keeps the hold.
 func (p *Pool) ReleaseSnapshot(ctx context.Context, s Snapshot, task string) (err error) {
-	defer wrapError("release snapshot", path.Join(task, s.Name), &err)
+	defer sys.WrapError("release snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
 	all, err := p.readHolds()
@@ -212,7 +215,7 @@ func (p *Pool) destroy(ctx context.Context, s Snapshot) error {
 // SweepSnapshots removes the dangling holds left by a crash and returns their paths. It ignores
 // links that are not holds. It also removes the quota groups of deleted subvolumes.
 func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
-	defer wrapError("sweep snapshots", p.path, &err)
+	defer sys.WrapError("sweep snapshots", p.path, &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
 	all, err := p.readHolds()
@@ -254,23 +257,23 @@ func (p *Pool) removeStub(at string) error {
 	}
 	err = unix.Unlinkat(int(p.dir.Fd()), at, unix.AT_REMOVEDIR)
 	runtime.KeepAlive(p)
-	return fail("remove placeholder", at, err)
+	return sys.Fail("remove placeholder", at, err)
 }
 
 // eachName calls do for each entry of the directory at, relative to top. A path that is missing or
 // not a directory counts as empty.
 func eachName(top *os.File, at string, do func(dir *os.File, name string) error) error {
-	dir, err := openBeneath(top, at, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
+	dir, err := sys.OpenBeneath(top, at, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
 	if isNoDirectory(err) {
 		return nil
 	}
 	if err != nil {
-		return fail("list", at, err)
+		return sys.Fail("list", at, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	names, err := dir.Readdirnames(-1)
 	if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: removed concurrently
-		return fail("list", at, errnoOf(err))
+		return sys.Fail("list", at, sys.ErrnoOf(err))
 	}
 	for _, name := range names {
 		if err := do(dir, name); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 // hold returns the path of task's hold on s.
@@ -19,7 +20,7 @@ func hold(p *btrfs.Pool, s btrfs.Snapshot, task string) string {
 func tasksOf(t *testing.T, p *btrfs.Pool, s btrfs.Snapshot) []string {
 	t.Helper()
 	list, err := p.Snapshots(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	for _, found := range list {
 		if found.UUID == s.UUID {
 			return found.Tasks
@@ -36,11 +37,11 @@ func wantTasks(t *testing.T, p *btrfs.Pool, s btrfs.Snapshot, want ...string) {
 }
 
 func TestHoldSnapshot_CreatesLink(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), []byte("x"), 0o600))
-	snap := snapshot(t, p, share, "one")
-	must(t, p.HoldSnapshot(t.Context(), snap, "two"))
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), []byte("x"), 0o600))
+	snap := pooltest.Snapshot(t, p, share, "one")
+	pooltest.Must(t, p.HoldSnapshot(t.Context(), snap, "two"))
 	for _, task := range []string{"one", "two"} {
 		if got, err := os.ReadFile(filepath.Join(hold(p, snap, task), "file")); err != nil || string(got) != "x" {
 			t.Errorf("read through the hold of %s: %q, %v", task, got, err)
@@ -49,11 +50,11 @@ func TestHoldSnapshot_CreatesLink(t *testing.T) {
 }
 
 func TestSweepSnapshots_RemovesDanglingHolds(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	kept, gone := snapshot(t, p, share, "one"), snapshot(t, p, share, "one")
-	must(t, p.HoldSnapshot(t.Context(), gone, "two"))
-	must(t, btrfs.DeleteByID(openDir(t, p.Path()), gone.ID)) // simulate a crash before the links are removed
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	kept, gone := pooltest.Snapshot(t, p, share, "one"), pooltest.Snapshot(t, p, share, "one")
+	pooltest.Must(t, p.HoldSnapshot(t.Context(), gone, "two"))
+	pooltest.Must(t, btrfs.DeleteByID(pooltest.OpenDir(t, p.Path()), gone.ID)) // simulate a crash before the links are removed
 	swept, err := p.SweepSnapshots(t.Context())
 	if want := []string{"send/one/" + gone.Name, "send/two/" + gone.Name}; err != nil || !slices.Equal(swept, want) {
 		t.Errorf("swept %q, %v, want %q", swept, err, want)
@@ -68,24 +69,24 @@ func TestSweepSnapshots_RemovesDanglingHolds(t *testing.T) {
 }
 
 func TestReleaseSnapshot_CompletesInterruptedRelease(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	snap := snapshot(t, p, share, "one")
-	must(t, btrfs.DeleteByID(openDir(t, p.Path()), snap.ID))
-	must(t, p.ReleaseSnapshot(t.Context(), snap, "one"))
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	snap := pooltest.Snapshot(t, p, share, "one")
+	pooltest.Must(t, btrfs.DeleteByID(pooltest.OpenDir(t, p.Path()), snap.ID))
+	pooltest.Must(t, p.ReleaseSnapshot(t.Context(), snap, "one"))
 	if _, err := os.Lstat(hold(p, snap, "one")); err == nil {
 		t.Error("the link is still there")
 	}
 }
 
 func TestHolds_IgnoreForeignLinks(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	snap := snapshot(t, p, share, "one")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	snap := pooltest.Snapshot(t, p, share, "one")
 	outside := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(outside, "file"), nil, 0o600))
+	pooltest.Must(t, os.WriteFile(filepath.Join(outside, "file"), nil, 0o600))
 	evil := filepath.Join(p.Path(), ".btrmesh/send/evil")
-	must(t, os.Mkdir(evil, 0o700))
+	pooltest.Must(t, os.Mkdir(evil, 0o700))
 	for name, target := range map[string]string{
 		snap.Name:              outside,
 		"20261123T100001Z":     "../../snapshots/" + share.UUID.String() + "/" + snap.Name,
@@ -94,18 +95,18 @@ func TestHolds_IgnoreForeignLinks(t *testing.T) {
 		"20261123T100004Z":     "/" + p.Path(),
 		"20261123T100005.000Z": "20261123T100005.000Z",
 	} {
-		must(t, os.Symlink(target, filepath.Join(evil, name)))
+		pooltest.Must(t, os.Symlink(target, filepath.Join(evil, name)))
 	}
-	must(t, os.Symlink(outside, filepath.Join(p.Path(), ".btrmesh/send/away")))
+	pooltest.Must(t, os.Symlink(outside, filepath.Join(p.Path(), ".btrmesh/send/away")))
 	wantTasks(t, p, snap, "one")
 	if swept, err := p.SweepSnapshots(t.Context()); err != nil || len(swept) > 0 {
 		t.Errorf("swept %q, %v", swept, err)
 	}
-	must(t, p.ReleaseSnapshot(t.Context(), snap, "evil"))
+	pooltest.Must(t, p.ReleaseSnapshot(t.Context(), snap, "evil"))
 	wantTasks(t, p, snap, "one")
-	must(t, p.HoldSnapshot(t.Context(), snap, "evil")) // with a link of its own
+	pooltest.Must(t, p.HoldSnapshot(t.Context(), snap, "evil")) // with a link of its own
 	wantTasks(t, p, snap, "evil", "one")
-	must(t, p.ReleaseSnapshot(t.Context(), snap, "evil"))
+	pooltest.Must(t, p.ReleaseSnapshot(t.Context(), snap, "evil"))
 	wantTasks(t, p, snap, "one")
 	if target, err := os.Readlink(filepath.Join(evil, snap.Name)); err != nil || target != outside {
 		t.Errorf("the foreign link points to %q, %v", target, err)
@@ -116,9 +117,9 @@ func TestHolds_IgnoreForeignLinks(t *testing.T) {
 }
 
 func TestReleaseSnapshot_RefusesOtherSubvolume(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	snap := snapshot(t, p, share, "one")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	snap := pooltest.Snapshot(t, p, share, "one")
 	forged := snap
 	forged.ID, forged.UUID = share.ID, share.UUID
 	if err := p.ReleaseSnapshot(t.Context(), forged, "one"); err == nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // stampGranularity exceeds the tick of the kernel's coarse clock. Two changes within it can leave the same ctime.
@@ -60,7 +62,7 @@ func (p *Pool) readTaskHolds(send *os.File, task string, known *taskHolds) (*tas
 		return &taskHolds{}, nil
 	}
 	if err != nil {
-		return nil, fail("inspect", sendPath+"/"+task, err)
+		return nil, sys.Fail("inspect", sendPath+"/"+task, err)
 	}
 	stamp := dirStamp{st.Dev, st.Ino, st.Size, st.Ctim}
 	if known != nil && known.stamp == stamp {

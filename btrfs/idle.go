@@ -9,15 +9,18 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // CheckIdle reports whether a share's files can be replaced. It returns a [*RootFileSystemError] if the
 // share holds the root directory of process 1 or of this process, and an [*InUseError] if a file is open
 // or mapped for writing. It needs the same privileges as [Pool.Freeze].
 func (p *Pool) CheckIdle(ctx context.Context, share Share) error {
-	dir, err := p.openKnown(share.ID, share.UUID)
+	dir, err := p.OpenKnown(share.ID, share.UUID)
 	if err != nil {
-		return fail("open share", p.path+"/"+share.Name, err)
+		return sys.Fail("open share", p.path+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	if err := p.checkNotRoot(dir, share); err != nil {
@@ -30,9 +33,9 @@ func (p *Pool) CheckIdle(ctx context.Context, share Share) error {
 // that does not depend on the share's size. It tests only the files that visible processes hold, and so misses those of a
 // loop device or the NFS server. Success is therefore no permission to change the share.
 func (p *Pool) PreviewIdle(ctx context.Context, share Share, folder string) error {
-	dir, err := p.openKnown(share.ID, share.UUID)
+	dir, err := p.OpenKnown(share.ID, share.UUID)
 	if err != nil {
-		return fail("open share", p.path+"/"+share.Name, err)
+		return sys.Fail("open share", p.path+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	if folder == "" {
@@ -40,24 +43,24 @@ func (p *Pool) PreviewIdle(ctx context.Context, share Share, folder string) erro
 			return err
 		}
 	}
-	tree := fileTree{dir, share.ID}
-	for _, number := range slices.Sorted(maps.Keys(visibleWriters(ctx, dir))) {
-		file, err := tree.findInode(number)
+	tree := fstree.Tree{Root: dir, Id: share.ID}
+	for _, number := range slices.Sorted(maps.Keys(fstree.VisibleWriters(ctx, dir))) {
+		file, err := tree.FindInode(number)
 		if err != nil {
 			return err
 		}
-		if !file.isRegular() || !isWithin(tree.describe(number, ""), folder) {
+		if !file.IsRegular() || !sys.IsWithin(tree.Describe(number, ""), folder) {
 			continue
 		}
-		isOpen, err := tree.staysOpen(ctx, file.handle())
+		isOpen, err := tree.StaysOpen(ctx, file.Handle())
 		if err != nil {
-			return tree.failAt("open", number, "", err)
+			return tree.FailAt("open", number, "", err)
 		}
 		switch {
 		case isOpen && folder == "":
-			return tree.inUse(share.Name, number, writersOf(ctx, dir, anyInode))
+			return NewInUseError(tree, share.Name, number, fstree.WritersOf(ctx, dir, fstree.AnyInode))
 		case isOpen:
-			return tree.inUse(share.Name+"/"+folder, number, writersOf(ctx, dir, number))
+			return NewInUseError(tree, share.Name+"/"+folder, number, fstree.WritersOf(ctx, dir, number))
 		}
 	}
 	return context.Cause(ctx)
@@ -90,7 +93,7 @@ func (p *Pool) isRootFileSystem(subvolume *os.File, id uint64) (bool, error) {
 		return false, err
 	}
 	// Unlike /proc/1/root, the mount table is readable without the right to trace the process.
-	file, err := os.Open(process(1).path("mountinfo"))
+	file, err := os.Open(fstree.Process(1).Path("mountinfo"))
 	if err != nil {
 		return false, err
 	}
@@ -100,4 +103,12 @@ func (p *Pool) isRootFileSystem(subvolume *os.File, id uint64) (bool, error) {
 		mounted, ok := mountedSubvolume(m, own)
 		return m.Mountpoint == "/" && ok && mounted == id
 	}), err
+}
+
+// RootFileSystemError reports that a share is the root file system of the running system.
+type RootFileSystemError struct{ Share string }
+
+// Error implements error.
+func (e *RootFileSystemError) Error() string {
+	return e.Share + " is the root file system of the running system"
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/internal/memo"
 )
 
@@ -49,7 +50,7 @@ func (p *Pool) forestAt(ctx context.Context, v Version) (forest, error) {
 // received. The zero Stamp stands for one that is writable or deleted.
 type Stamp struct {
 	uuid               UUID
-	dir                inode
+	dir                fstree.InodeID
 	name               string
 	ctransID, rtransID uint64
 }
@@ -80,7 +81,7 @@ func (f forest) stampOf(id uint64) Stamp {
 	if t == nil || !t.linked || !t.ReadOnly {
 		return Stamp{}
 	}
-	return Stamp{t.UUID, inode{t.ParentID, t.dir}, t.name, t.CTransID, t.RTransID}
+	return Stamp{t.UUID, fstree.InodeID{Tree: t.ParentID, Number: t.dir}, t.name, t.CTransID, t.RTransID}
 }
 
 // idleCache remembers values for as long as nothing on the file system changes. The kernel may evict

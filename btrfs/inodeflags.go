@@ -4,50 +4,23 @@ import (
 	"cmp"
 	"context"
 	"os"
-	"strings"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // InodeFlags is a set of BTRFS_INODE_* flags, which a send stream does not carry.
-type InodeFlags uint64
-
-// reportedFlags lists the flags that users set and miss, with their names in chattr(1).
-var reportedFlags = []struct {
-	flag InodeFlags
-	name string
-}{
-	{1 << 1, "+C (no copy-on-write)"},
-	{1 << 5, "+S"},
-	{1 << 6, "+i (immutable)"},
-	{1 << 7, "+a (append only)"},
-	{1 << 8, "+d"},
-	{1 << 9, "+A"},
-	{1 << 10, "+D"},
-	{1 << 32, "fs-verity"},
-}
-
-// Warning says that the flags were not preserved. It returns "" if there are none.
-func (f InodeFlags) Warning() string {
-	var names []string
-	for _, known := range reportedFlags {
-		if f&known.flag != 0 {
-			names = append(names, known.name)
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return "files in the original share have used inode flags that are not preserved: " + strings.Join(names, ", ")
-}
+type InodeFlags = fstree.Flags
 
 // InodeFlags returns the combined flags of a snapshot's files. It skips the parts of the tree that are
 // older than the transaction since.
 func (p *Pool) InodeFlags(ctx context.Context, s Snapshot, since uint64) (flags InodeFlags, err error) {
-	for it, err := range searchSince(p.dir, s.ID, since, key{id: rootInode}, key{id: lastFreeID}) {
+	for it, err := range fstree.SearchSince(p.dir, s.ID, since, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return flags, fail("read inode flags of", s.Name, err)
+			return flags, sys.Fail("read inode flags of", s.Name, err)
 		}
-		if inode, ok := inodeItemOf(it); ok {
-			flags |= inode.flags
+		if inode, ok := fstree.InodeItemOf(it); ok {
+			flags |= inode.Flags
 		}
 	}
 	return flags, nil
@@ -60,20 +33,20 @@ func ClearLockFlags(ctx context.Context, snapshot *os.File) error {
 	if err != nil {
 		return err
 	}
-	tree := fileTree{snapshot, info.ID}
-	for it, err := range search(snapshot, info.ID, key{id: rootInode}, key{id: lastFreeID}) {
+	tree := fstree.Tree{Root: snapshot, Id: info.ID}
+	for it, err := range fstree.Search(snapshot, info.ID, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
 		if err != nil {
 			return err
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		inode := fullInodeOf(it)
-		if inode.flags&lockFlags == 0 {
+		inode := fstree.FullInodeOf(it)
+		if inode.Flags&fstree.LockFlags == 0 {
 			continue
 		}
-		if err := tree.setAccessFlags(inode.handle(), inode.flags&^lockFlags); err != nil {
-			return tree.failAt("unlock", inode.number, "", err)
+		if err := tree.SetAccessFlags(inode.Handle(), inode.Flags&^fstree.LockFlags); err != nil {
+			return tree.FailAt("unlock", inode.Number, "", err)
 		}
 	}
 	return nil

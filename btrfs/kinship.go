@@ -7,6 +7,9 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Ancestry holds the subvolumes of a file system by UUID, to tell which descend from one another.
@@ -14,7 +17,7 @@ type Ancestry map[UUID]Subvolume
 
 // Ancestry reads all subvolumes of the pool's file system.
 func (p *Pool) Ancestry(ctx context.Context) (_ Ancestry, err error) {
-	defer wrapError("list subvolumes of", p.path, &err)
+	defer sys.WrapError("list subvolumes of", p.path, &err)
 	f, err := readForest(ctx, p.dir)
 	if err != nil {
 		return nil, err
@@ -71,38 +74,38 @@ func (a Ancestry) line(u UUID) (line []UUID) {
 // unchanged. Two subvolumes that are written at the same time can break either assumption by chance,
 // and the replica would then differ without any error.
 func (p *Pool) CanBeParent(ctx context.Context, snapshot, relative UUID, forked uint64) (_ bool, err error) {
-	defer wrapError("compare the inodes of", snapshot.String(), &err)
-	ours, _, err := p.openReadOnly(snapshot)
+	defer sys.WrapError("compare the inodes of", snapshot.String(), &err)
+	ours, _, err := p.OpenReadOnly(snapshot)
 	if err != nil {
 		return false, err
 	}
 	defer ours.Close() //nolint:errcheck // opened for reading
-	dir, _, err := p.openReadOnly(relative)
+	dir, _, err := p.OpenReadOnly(relative)
 	if err != nil {
 		return false, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	theirs := cursor{subvolume: dir}
-	for it, err := range searchSince(ours, ownTree, forked+1, key{id: rootInode}, key{id: lastFreeID}) {
+	theirs := fstree.Cursor{Subvolume: dir}
+	for it, err := range fstree.SearchSince(ours, fstree.OwnTree, forked+1, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
 		if err != nil {
 			return false, err
 		}
 		if ctx.Err() != nil {
 			return false, context.Cause(ctx)
 		}
-		inode, isInode := inodeItemOf(it)
-		if !isInode || max(inode.created, inode.changed) <= forked {
+		inode, isInode := fstree.InodeItemOf(it)
+		if !isInode || max(inode.Created, inode.Changed) <= forked {
 			continue
 		}
-		counterpart, err := theirs.find(it.key)
+		counterpart, err := theirs.Find(it.Key)
 		if err != nil {
 			return false, err
 		}
-		other, exists := inodeItemOf(counterpart)
-		createdTogether := exists && inode.created > forked && other.created == inode.created
-		kind := inode.mode & unix.S_IFMT
-		canBecome := kind == other.mode&unix.S_IFMT && (kind == unix.S_IFREG || kind == unix.S_IFDIR)
-		if createdTogether && !canBecome || bytes.Equal(it.data, counterpart.data) {
+		other, exists := fstree.InodeItemOf(counterpart)
+		createdTogether := exists && inode.Created > forked && other.Created == inode.Created
+		kind := inode.Mode & unix.S_IFMT
+		canBecome := kind == other.Mode&unix.S_IFMT && (kind == unix.S_IFREG || kind == unix.S_IFDIR)
+		if createdTogether && !canBecome || bytes.Equal(it.Data, counterpart.Data) {
 			return false, nil
 		}
 	}

@@ -34,7 +34,7 @@ func (p *Pool) ShareByUUID(ctx context.Context, uuid UUID) (Share, error) {
 	}
 	name, _, err := p.nameOf(f, info.ID)
 	if err == nil {
-		err = checkShareName(name)
+		err = CheckShareName(name)
 	}
 	if errors.Is(err, fs.ErrInvalid) {
 		return Share{}, fmt.Errorf("subvolume %s: %w: %w", uuid, fs.ErrNotExist, err)

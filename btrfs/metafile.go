@@ -5,18 +5,19 @@ import (
 	"io"
 	"os"
 	"path"
-	"runtime"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
-// maxMetaFile limits the size of a file that ReadMeta reads.
-const maxMetaFile = 16 << 20
+// MaxMetaFileSize limits the size of a file that ReadMeta reads.
+const MaxMetaFileSize = 16 << 20
 
 // ReadMeta returns the content of a file in .btrmesh, or nil if there is none.
 func (p *Pool) ReadMeta(name string) (content []byte, err error) {
-	defer wrapError("read", path.Join(p.path, DirName, name), &err)
-	file, err := p.openFile(nil, name)
+	defer sys.WrapError("read", path.Join(p.path, DirName, name), &err)
+	file, err := p.OpenPrivateFile(nil, name)
 	if errors.Is(err, unix.ENOENT) {
 		return nil, nil
 	}
@@ -24,8 +25,8 @@ func (p *Pool) ReadMeta(name string) (content []byte, err error) {
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // opened for reading
-	content, err = io.ReadAll(io.LimitReader(file, maxMetaFile+1))
-	if len(content) > maxMetaFile {
+	content, err = io.ReadAll(io.LimitReader(file, MaxMetaFileSize+1))
+	if len(content) > MaxMetaFileSize {
 		return nil, unix.EFBIG
 	}
 	return content, err
@@ -33,8 +34,8 @@ func (p *Pool) ReadMeta(name string) (content []byte, err error) {
 
 // WriteMeta atomically and durably replaces a file in .btrmesh. Calls for one name must not overlap.
 func (p *Pool) WriteMeta(name string, content []byte) (err error) {
-	defer wrapError("write", path.Join(p.path, DirName, name), &err)
-	if len(content) > maxMetaFile {
+	defer sys.WrapError("write", path.Join(p.path, DirName, name), &err)
+	if len(content) > MaxMetaFileSize {
 		return unix.EFBIG
 	}
 	dir, err := p.Dir()
@@ -47,19 +48,19 @@ func (p *Pool) WriteMeta(name string, content []byte) (err error) {
 
 // RemoveMeta durably removes a file in .btrmesh if it exists.
 func (p *Pool) RemoveMeta(name string) (err error) {
-	defer wrapError("remove", path.Join(p.path, DirName, name), &err)
+	defer sys.WrapError("remove", path.Join(p.path, DirName, name), &err)
 	return p.removeFile(nil, name, true)
 }
 
-// openFile opens a file for reading in the directory below .btrmesh that parts names. The error is ENOENT if
+// OpenPrivateFile opens a file for reading in the directory below .btrmesh that parts names. The error is ENOENT if
 // either is missing.
-func (p *Pool) openFile(parts []string, name string) (*os.File, error) {
+func (p *Pool) OpenPrivateFile(parts []string, name string) (*os.File, error) {
 	dir, err := p.FindDir(parts...)
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	return openBeneath(dir, name, unix.O_RDONLY|unix.O_NOATIME, 0)
+	return sys.OpenBeneath(dir, name, unix.O_RDONLY|unix.O_NOATIME, 0)
 }
 
 // removeFile removes a file, if it exists, from the directory below .btrmesh that parts names.
@@ -72,23 +73,11 @@ func (p *Pool) removeFile(parts []string, name string, durable bool) error {
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if err := unlinkIfPresent(dir, name); err != nil {
+	if err := sys.UnlinkIfPresent(dir, name); err != nil {
 		return err
 	}
 	if durable {
 		return dir.Sync()
 	}
 	return nil
-}
-
-func unlinkIfPresent(dir *os.File, name string) error {
-	if err := checkName(name); err != nil {
-		return err
-	}
-	err := unix.Unlinkat(int(dir.Fd()), name, 0)
-	runtime.KeepAlive(dir)
-	if errors.Is(err, unix.ENOENT) {
-		return nil
-	}
-	return err
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
 )
@@ -47,8 +49,8 @@ func MountAt(path string) Mount {
 	if m.Owner, m.Used, m.Err = p.owner(); m.Err != nil {
 		return m
 	}
-	at, err := locationOf(p.dir)
-	m.Top, m.Err = at == location{tree: treeTop}, err
+	at, err := fstree.LocationOf(p.dir)
+	m.Top, m.Err = at == fstree.Location{Tree: fstree.TreeTop}, err
 	return m
 }
 
@@ -59,7 +61,7 @@ func Mounts() ([]Mount, error) { return InspectMounts(MountAt) }
 func InspectMounts(inspect func(path string) Mount) ([]Mount, error) {
 	table, err := btrfsMounts()
 	if err != nil {
-		return nil, fail("list mounts", mountTable, err)
+		return nil, sys.Fail("list mounts", mountTable, err)
 	}
 	var inspected []Mount
 	for _, e := range table {
@@ -142,7 +144,7 @@ func WatchMounts(ctx context.Context, changed func()) error {
 	// Avoid os.File: the runtime's poller would consume events, which are delivered only once.
 	table, err := unix.Open(mountTable, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return fail("watch mounts", mountTable, err)
+		return sys.Fail("watch mounts", mountTable, err)
 	}
 	defer unix.Close(table) //nolint:errcheck // opened for reading
 	stop, stopped, err := os.Pipe()
@@ -161,7 +163,7 @@ func WatchMounts(ctx context.Context, changed func()) error {
 			return nil
 		case errors.Is(err, unix.EINTR):
 		case err != nil:
-			return fail("watch mounts", mountTable, err)
+			return sys.Fail("watch mounts", mountTable, err)
 		default:
 			changed()
 		}

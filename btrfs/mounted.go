@@ -11,6 +11,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
 )
@@ -58,12 +60,12 @@ var errDetached = fmt.Errorf("it is no longer mounted: %w", fs.ErrNotExist)
 func (p *Pool) mountTable() (table []*mountinfo.Info, own *mountinfo.Info, err error) {
 	table, err = mountinfo.GetMounts(nil)
 	if err != nil {
-		return nil, nil, fail("list mounts", mountTable, err)
+		return nil, nil, sys.Fail("list mounts", mountTable, err)
 	}
 	ownID := p.MountID()
 	i := slices.IndexFunc(table, func(m *mountinfo.Info) bool { return uint64(m.ID) == ownID })
 	if i < 0 {
-		return nil, nil, fail("find mount of", p.path, errDetached)
+		return nil, nil, sys.Fail("find mount of", p.path, errDetached)
 	}
 	return table, table[i], nil
 }
@@ -76,14 +78,14 @@ func mountedSubvolume(m, own *mountinfo.Info) (uint64, bool) {
 	return id, err == nil && m.Major == own.Major && m.Minor == own.Minor
 }
 
-// mountPointsIn returns the paths, relative to a subvolume, on which something is mounted through any
+// MountPointsIn returns the paths, relative to a subvolume, on which something is mounted through any
 // mount of the file system.
-func (p *Pool) mountPointsIn(subvolume uint64) ([]string, error) {
+func (p *Pool) MountPointsIn(subvolume uint64) ([]string, error) {
 	table, own, err := p.mountTable()
 	if err != nil {
 		return nil, err
 	}
-	top, err := p.mountLocation(subvolume)
+	top, err := p.MountLocation(subvolume)
 	if err != nil {
 		return nil, err
 	}
@@ -106,4 +108,22 @@ func (p *Pool) mountPointsIn(subvolume uint64) ([]string, error) {
 		}
 	}
 	return paths, nil
+}
+
+// MountLocation returns the top directory of a subvolume as the mount table names it.
+func (p *Pool) MountLocation(subvolume uint64) (mounts.Location, error) {
+	_, own, err := p.mountTable()
+	if err != nil {
+		return mounts.Location{}, err
+	}
+	top := mounts.Location{Major: own.Major, Minor: own.Minor, Path: "/"}
+	if subvolume == fstree.TreeTop {
+		return top, nil
+	}
+	f, err := readEnclosing(p.Root(), subvolume)
+	if err != nil {
+		return mounts.Location{}, err
+	}
+	name, _, err := f.nameOf(fstree.Location{Tree: fstree.TreeTop}, subvolume, fstree.FindDir(p.Root()))
+	return top.Join(name), err
 }

@@ -13,6 +13,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // ErrIncomparable means that the names in two trees cannot be compared by their changes, or not within the
@@ -21,9 +23,9 @@ var ErrIncomparable = errors.New("the trees cannot be compared by their changes"
 
 // NameTree is a subvolume whose names can be compared with those of a related one.
 type NameTree struct {
-	tree fileTree
+	tree fstree.Tree
 	info Subvolume
-	top  fileInode
+	top  fstree.FileInode
 }
 
 // NewNameTree returns the tree below root, which the caller closes after the last use. It fails with
@@ -54,8 +56,8 @@ func readNameTree(root *os.File) (*NameTree, error) {
 	if err != nil {
 		return nil, err
 	}
-	tree := fileTree{root, ownTree}
-	top, err := tree.inode(rootInode)
+	tree := fstree.Tree{Root: root, Id: fstree.OwnTree}
+	top, err := tree.FileInode(fstree.RootInode)
 	if errors.Is(err, unix.EPERM) {
 		return nil, ErrIncomparable
 	}
@@ -122,7 +124,7 @@ func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery)
 
 // compareWith starts a comparison, and returns the transaction in which the trees forked.
 func (t *NameTree) compareWith(ctx context.Context, other *NameTree, q NameQuery) (c *nameComparison, fork uint64, err error) {
-	if !t.top.isSame(other.top) {
+	if !t.top.IsSame(other.top) {
 		return nil, 0, ErrIncomparable
 	}
 	c = &nameComparison{own: t, other: other, dirs: q.Dirs, remaining: q.MaxItems, interrupted: ctx.Err}
@@ -140,8 +142,8 @@ type nameComparison struct {
 
 // read calls visit with the items of a tree from first to last that lie in leaves written after a
 // transaction, until visit returns false.
-func (c *nameComparison) read(t *NameTree, after uint64, first, last key, visit func(item) bool) error {
-	for it, err := range searchSince(t.tree.root, ownTree, after+1, first, last) {
+func (c *nameComparison) read(t *NameTree, after uint64, first, last fstree.Key, visit func(fstree.Item) bool) error {
+	for it, err := range fstree.SearchSince(t.tree.Root, fstree.OwnTree, after+1, first, last) {
 		if err != nil {
 			return err
 		}
@@ -158,20 +160,20 @@ func (c *nameComparison) read(t *NameTree, after uint64, first, last key, visit 
 
 // readDirectories is like read for a whole tree, but may omit everything except the inodes and entries of the
 // wanted directories that changed after the transaction.
-func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(item) bool) error {
+func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(fstree.Item) bool) error {
 	if c.dirs == nil {
-		return c.read(t, after, key{id: rootInode}, key{id: lastFreeID}, visit)
+		return c.read(t, after, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}, visit)
 	}
 	for dirs := c.dirs; len(dirs) > 0; {
 		// One item shows how many of the directories lie in old leaves.
-		it, found, err := t.firstSince(after+1, key{dirs[0], typeInodeItem, 0}, key{dirs[len(dirs)-1], typeInodeItem, 0})
+		it, found, err := t.firstSince(after+1, fstree.Key{Id: dirs[0], Kind: fstree.TypeInodeItem, Offset: 0}, fstree.Key{Id: dirs[len(dirs)-1], Kind: fstree.TypeInodeItem, Offset: 0})
 		if err != nil {
 			return err
 		}
 		if !found {
 			break
 		}
-		passed, isWanted := slices.BinarySearch(dirs, it.id)
+		passed, isWanted := slices.BinarySearch(dirs, it.Id)
 		if isWanted {
 			passed++
 		}
@@ -180,7 +182,7 @@ func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(i
 			continue
 		}
 		visit(it)
-		if err := c.read(t, after, key{it.id, typeDirIndex, 0}, key{it.id, typeDirIndex, math.MaxUint64}, visit); err != nil {
+		if err := c.read(t, after, fstree.Key{Id: it.Id, Kind: fstree.TypeDirIndex, Offset: 0}, fstree.Key{Id: it.Id, Kind: fstree.TypeDirIndex, Offset: math.MaxUint64}, visit); err != nil {
 			return err
 		}
 	}
@@ -188,11 +190,11 @@ func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(i
 }
 
 // firstSince returns the first item of a range that lies in a leaf of transaction since or later.
-func (t *NameTree) firstSince(since uint64, first, last key) (_ item, found bool, _ error) {
-	for it, err := range searchInBatches(t.tree.root, t.tree.id, since, first, last, 1) {
-		return item{it.key, bytes.Clone(it.data)}, err == nil, err
+func (t *NameTree) firstSince(since uint64, first, last fstree.Key) (_ fstree.Item, found bool, _ error) {
+	for it, err := range fstree.SearchInBatches(t.tree.Root, t.tree.Id, since, first, last, 1) {
+		return fstree.Item{Key: it.Key, Data: bytes.Clone(it.Data)}, err == nil, err
 	}
-	return item{}, false, nil
+	return fstree.Item{}, false, nil
 }
 
 // fork returns a transaction up to which both trees have the same history.
@@ -226,17 +228,17 @@ func (c *nameComparison) fork() (uint64, error) {
 // commonChange returns the transaction of a change to an inode that both trees have and that is later than
 // after. It returns 0 if there is none.
 func (c *nameComparison) commonChange(after uint64) (changed uint64, err error) {
-	others := cursor{subvolume: c.other.tree.root}
+	others := fstree.Cursor{Subvolume: c.other.tree.Root}
 	var lookupErr error
-	err = c.read(c.own, after, key{id: rootInode}, key{id: lastFreeID}, func(it item) bool {
-		inode, isInode := inodeItemOf(it)
-		if !isInode || inode.changed <= after {
+	err = c.read(c.own, after, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}, func(it fstree.Item) bool {
+		inode, isInode := fstree.InodeItemOf(it)
+		if !isInode || inode.Changed <= after {
 			return true
 		}
-		var counterpart item
-		counterpart, lookupErr = others.find(it.key)
-		if bytes.Equal(counterpart.data, it.data) {
-			changed = inode.changed
+		var counterpart fstree.Item
+		counterpart, lookupErr = others.Find(it.Key)
+		if bytes.Equal(counterpart.Data, it.Data) {
+			changed = inode.Changed
 		}
 		return changed == 0 && lookupErr == nil
 	})
@@ -248,7 +250,7 @@ type directoryChange struct {
 	inOwn bool // it has changed in own
 
 	// The rest describes it in the other tree, if it has changed there.
-	inode     fileInode
+	inode     fstree.FileInode
 	addedSize uint64       // the part of its size that is due to entries from after the fork
 	nearby    []indexRange // around the entries in rewritten leaves, in ascending order
 }
@@ -260,19 +262,19 @@ type indexRange struct{ first, last uint64 }
 func entrySize(name string) uint64 { return 2 * uint64(len(name)) }
 
 // changedDirectory returns the directory that an item describes, if that was changed after a transaction.
-func changedDirectory(it item, after uint64) (fileInode, bool) {
+func changedDirectory(it fstree.Item, after uint64) (fstree.FileInode, bool) {
 	const transID = 8 // offset in struct btrfs_inode_item
-	if it.kind != typeInodeItem || len(it.data) < inodeItemSize || binary.LittleEndian.Uint64(it.data[transID:]) <= after {
-		return fileInode{}, false
+	if it.Kind != fstree.TypeInodeItem || len(it.Data) < fstree.InodeItemSize || binary.LittleEndian.Uint64(it.Data[transID:]) <= after {
+		return fstree.FileInode{}, false
 	}
-	inode := fileInodeOf(it)
-	return inode, inode.isDir()
+	inode := fstree.FileInodeOf(it)
+	return inode, inode.IsDir()
 }
 
 func (c *nameComparison) scanOwn(fork uint64, changes map[uint64]*directoryChange) error {
-	return c.readDirectories(c.own, fork, func(it item) bool {
+	return c.readDirectories(c.own, fork, func(it fstree.Item) bool {
 		if _, changed := changedDirectory(it, fork); changed {
-			changes[it.id] = &directoryChange{inOwn: true}
+			changes[it.Id] = &directoryChange{inOwn: true}
 		}
 		return true
 	})
@@ -280,12 +282,12 @@ func (c *nameComparison) scanOwn(fork uint64, changes map[uint64]*directoryChang
 
 func (c *nameComparison) scanOther(fork uint64, changes map[uint64]*directoryChange) error {
 	var last *directoryChange
-	return c.readDirectories(c.other, fork, func(it item) bool {
+	return c.readDirectories(c.other, fork, func(it fstree.Item) bool {
 		if inode, changed := changedDirectory(it, fork); changed {
 			last = &directoryChange{inode: inode}
-			changes[it.id] = last
+			changes[it.Id] = last
 		}
-		if it.kind == typeDirIndex && last != nil && it.id == last.inode.number {
+		if it.Kind == fstree.TypeDirIndex && last != nil && it.Id == last.inode.Number {
 			last.addEntry(it, fork)
 		}
 		return true
@@ -293,13 +295,13 @@ func (c *nameComparison) scanOther(fork uint64, changes map[uint64]*directoryCha
 }
 
 // addEntry records an entry in a rewritten leaf.
-func (d *directoryChange) addEntry(it item, fork uint64) {
+func (d *directoryChange) addEntry(it fstree.Item, fork uint64) {
 	const transID, header = 17, 30 // in struct btrfs_dir_item
 	const margin = 16              // covers the entries that were removed from the edge of a leaf
-	if len(it.data) >= header && binary.LittleEndian.Uint64(it.data[transID:]) > fork {
-		d.addedSize += 2 * uint64(len(it.data)-header)
+	if len(it.Data) >= header && binary.LittleEndian.Uint64(it.Data[transID:]) > fork {
+		d.addedSize += 2 * uint64(len(it.Data)-header)
 	}
-	around := indexRange{it.offset - min(it.offset, margin), it.offset + margin}
+	around := indexRange{it.Offset - min(it.Offset, margin), it.Offset + margin}
 	if n := len(d.nearby); n > 0 && around.first <= d.nearby[n-1].last {
 		d.nearby[n-1].last = around.last
 	} else {
@@ -309,15 +311,15 @@ func (d *directoryChange) addEntry(it item, fork uint64) {
 
 // pathsIn returns the entries of a directory in own that the other tree lacks.
 func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted func(string) bool) ([]NamedPath, error) {
-	own, err := c.own.tree.inode(number)
+	own, err := c.own.tree.FileInode(number)
 	if err != nil {
 		return nil, err
 	}
 	// A directory that only one tree has is covered by the entry that leads to it.
-	if !own.isDir() || (!change.inOwn && !own.isSame(change.inode)) {
+	if !own.IsDir() || (!change.inOwn && !own.IsSame(change.inode)) {
 		return nil, nil
 	}
-	removedSize := own.size + change.addedSize - change.inode.size
+	removedSize := own.Size + change.addedSize - change.inode.Size
 	// In a tree that is being written, the size and the entries can be of different moments.
 	trustsSize := !change.inOwn && c.other.info.ReadOnly
 	if trustsSize && removedSize == 0 {
@@ -359,25 +361,25 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 // namesIn returns the entries in a range of a directory that own has and the other tree lacks.
 func (c *nameComparison) namesIn(dir uint64, r indexRange) ([]NamedPath, error) {
 	const fileType, directory = 29, 2 // offset in struct btrfs_dir_item, and BTRFS_FT_DIR
-	first, last := key{dir, typeDirIndex, r.first}, key{dir, typeDirIndex, r.last}
-	var others []item
+	first, last := fstree.Key{Id: dir, Kind: fstree.TypeDirIndex, Offset: r.first}, fstree.Key{Id: dir, Kind: fstree.TypeDirIndex, Offset: r.last}
+	var others []fstree.Item
 	var data []byte // backs others
-	err := c.read(c.other, 0, first, last, func(it item) bool {
-		data = append(data, it.data...)
-		others = append(others, item{it.key, data[len(data)-len(it.data):]})
+	err := c.read(c.other, 0, first, last, func(it fstree.Item) bool {
+		data = append(data, it.Data...)
+		others = append(others, fstree.Item{Key: it.Key, Data: data[len(data)-len(it.Data):]})
 		return true
 	})
 	if err != nil {
 		return nil, err
 	}
 	var names []NamedPath
-	err = c.read(c.own, 0, first, last, func(it item) bool {
-		for len(others) > 0 && others[0].offset < it.offset {
+	err = c.read(c.own, 0, first, last, func(it fstree.Item) bool {
+		for len(others) > 0 && others[0].Offset < it.Offset {
 			others = others[1:]
 		}
-		if len(others) == 0 || others[0].offset != it.offset || !bytes.Equal(others[0].data, it.data) {
-			name, _ := dirEntryOf(it)
-			names = append(names, NamedPath{name, len(it.data) > fileType && it.data[fileType] == directory})
+		if len(others) == 0 || others[0].Offset != it.Offset || !bytes.Equal(others[0].Data, it.Data) {
+			name, _ := fstree.DirEntryOf(it)
+			names = append(names, NamedPath{name, len(it.Data) > fileType && it.Data[fileType] == directory})
 		}
 		return true
 	})

@@ -7,6 +7,8 @@ import (
 	"path"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // ModifiedSince returns, in no order, all paths of the files and directories that t has modified since it forked from
@@ -23,17 +25,17 @@ func (t *NameTree) ModifiedSince(ctx context.Context, other *NameTree, q NameQue
 	}
 	var paths []string
 	for _, number := range modified {
-		names, err := t.tree.namesOf(number)
+		names, err := t.tree.NamesOf(number)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		for _, name := range names {
-			dir, exists, err := t.pathOfDir(name.dir)
+			dir, exists, err := t.pathOfDir(name.Dir)
 			if err != nil {
 				return nil, err
 			}
 			if exists && q.Wanted(dir) {
-				paths = append(paths, path.Join(dir, name.name))
+				paths = append(paths, path.Join(dir, name.Name))
 			}
 		}
 	}
@@ -41,15 +43,15 @@ func (t *NameTree) ModifiedSince(ctx context.Context, other *NameTree, q NameQue
 }
 
 func (c *nameComparison) modifiedInodes(fork uint64, q NameQuery) (modified []uint64, err error) {
-	others := cursor{subvolume: c.other.tree.root}
+	others := fstree.Cursor{Subvolume: c.other.tree.Root}
 	var stopped error
-	err = c.read(c.own, fork, key{id: rootInode + 1}, key{id: lastFreeID}, func(it item) bool {
-		if fileInodeOf(it).changed <= fork {
+	err = c.read(c.own, fork, fstree.Key{Id: fstree.RootInode + 1}, fstree.Key{Id: fstree.LastFreeID}, func(it fstree.Item) bool {
+		if fstree.FileInodeOf(it).Changed <= fork {
 			return true
 		}
-		counterpart, err := others.find(it.key)
-		if counterpart.key == it.key && !equalExceptAccess(it, counterpart.data) {
-			modified = append(modified, it.id)
+		counterpart, err := others.Find(it.Key)
+		if counterpart.Key == it.Key && !equalExceptAccess(it, counterpart.Data) {
+			modified = append(modified, it.Id)
 		}
 		stopped = cmp.Or(err, q.checkCount(len(modified)))
 		return stopped == nil
@@ -59,7 +61,7 @@ func (c *nameComparison) modifiedInodes(fork uint64, q NameQuery) (modified []ui
 
 // pathOfDir returns the path of a directory, which is "." for the top. In a writable tree, it may no longer exist.
 func (t *NameTree) pathOfDir(number uint64) (dir string, exists bool, err error) {
-	dir, err = findDir(t.tree.root)(inode{ownTree, number})
+	dir, err = fstree.FindDir(t.tree.Root)(fstree.InodeID{Tree: fstree.OwnTree, Number: number})
 	switch {
 	case errors.Is(err, unix.ENAMETOOLONG):
 		return "", false, ErrIncomparable

@@ -15,6 +15,9 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Occupancy estimates which subvolumes refer to the file data of a pool. It omits metadata, which includes
@@ -41,7 +44,7 @@ const (
 // on the number of files, and it needs no quotas. It stops refining the result after budget. It needs
 // CAP_SYS_ADMIN.
 func (p *Pool) Occupancy(ctx context.Context, budget time.Duration) (o Occupancy, err error) {
-	defer wrapError("measure", p.path, &err)
+	defer sys.WrapError("measure", p.path, &err)
 	chunks, err := readDataChunks(p.dir)
 	if err != nil || len(chunks) == 0 {
 		return Occupancy{}, err
@@ -113,16 +116,16 @@ func readDataChunks(fs *os.File) (dataChunks, error) {
 	)
 	var chunks dataChunks
 	var total uint64
-	for it, err := range search(fs, treeChunks, key{chunkID, typeChunkItem, 0}, key{chunkID, typeChunkItem, math.MaxUint64}) {
+	for it, err := range fstree.Search(fs, treeChunks, fstree.Key{Id: chunkID, Kind: typeChunkItem, Offset: 0}, fstree.Key{Id: chunkID, Kind: typeChunkItem, Offset: math.MaxUint64}) {
 		if err != nil {
 			return nil, err
 		}
-		if len(it.data) < flagsAt+8 {
-			return nil, errShortItem
+		if len(it.Data) < flagsAt+8 {
+			return nil, fstree.ErrShortItem
 		}
-		if binary.LittleEndian.Uint64(it.data[flagsAt:])&chunkData != 0 {
-			length := binary.LittleEndian.Uint64(it.data)
-			chunks = append(chunks, chunkRange{logical: it.offset, start: total, end: total + length})
+		if binary.LittleEndian.Uint64(it.Data[flagsAt:])&chunkData != 0 {
+			length := binary.LittleEndian.Uint64(it.Data)
+			chunks = append(chunks, chunkRange{logical: it.Offset, start: total, end: total + length})
 			total += length
 		}
 	}
@@ -140,7 +143,7 @@ type logicalInoArgs struct {
 var _ = [1]struct{}{}[unsafe.Sizeof(logicalInoArgs{})-56]
 
 const (
-	iocLogicalInoV2 = iocRead | iocWrite | 56<<16 | iocMagic | 59
+	iocLogicalInoV2 = sys.IocRead | sys.IocWrite | 56<<16 | sys.IocMagic | 59
 	// wholeExtent includes references to other parts of an extent, because any of them keeps all of it.
 	wholeExtent = 1
 
@@ -164,13 +167,13 @@ func (f *ownerFinder) find(logical uint64) ([]uint64, error) {
 		args := logicalInoArgs{
 			logical: logical, size: uint64(len(f.words)) * 8, flags: wholeExtent, container: uint64(uintptr(unsafe.Pointer(&f.words[0]))),
 		}
-		err := ioctl(f.fs, iocLogicalInoV2, unsafe.Pointer(&args))
+		err := sys.Ioctl(f.fs, iocLogicalInoV2, unsafe.Pointer(&args))
 		pinner.Unpin()
 		if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EINVAL) { // free space, or metadata in a mixed chunk
 			return nil, nil
 		}
 		if err != nil {
-			return nil, failIoctl("find owners of extent", f.fs.Name(), err)
+			return nil, sys.FailIoctl("find owners of extent", f.fs.Name(), err)
 		}
 		counts := (*[2]uint32)(unsafe.Pointer(&f.words[1]))
 		returned, missed := int(counts[0]), int(counts[1])

@@ -16,26 +16,27 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 // btrfs-convert stores symlink targets with a trailing NUL.
 func TestSend_ConvertedSymlink(t *testing.T) {
-	image, tree := newImage(t), t.TempDir()
-	must(t, os.Symlink("some/target", filepath.Join(tree, "link")))
-	run(t, "mkfs.ext4", "-q", "-F", "-b", "4096", "-d", tree, image)
-	run(t, "btrfs-convert", image)
-	p := openPool(t, mount(t, image, ""))
-	must(t, btrfs.CreateSnapshot(openDir(t, p.Path()), "a", openDir(t, p.Path()), false))
+	image, tree := pooltest.NewImage(t), t.TempDir()
+	pooltest.Must(t, os.Symlink("some/target", filepath.Join(tree, "link")))
+	pooltest.Run(t, "mkfs.ext4", "-q", "-F", "-b", "4096", "-d", tree, image)
+	pooltest.Run(t, "btrfs-convert", image)
+	p := pooltest.OpenPool(t, pooltest.Mount(t, image, ""))
+	pooltest.Must(t, btrfs.CreateSnapshot(pooltest.OpenDir(t, p.Path()), "a", pooltest.OpenDir(t, p.Path()), false))
 	share, err := p.Share(t.Context(), "a")
-	must(t, err)
-	stream, _ := send(t, p, btrfs.SendRequest{Snapshot: snapshot(t, p, share, "task").UUID})
+	pooltest.Must(t, err)
+	stream, _ := pooltest.Send(t, p, btrfs.SendRequest{Snapshot: pooltest.Snapshot(t, p, share, "task").UUID})
 	if !bytes.Contains(stream, []byte("some/target\x00")) {
 		t.Error("the symlink target has no trailing NUL")
 	}
 	r := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
 	var c sendstream.Command
 	for c.Type != sendstream.CmdSymlink {
-		must(t, r.Next(&c))
+		pooltest.Must(t, r.Next(&c))
 	}
 	if string(c.Target) != "some/target" {
 		t.Errorf("the symlink leads to %q", c.Target)
@@ -43,22 +44,22 @@ func TestSend_ConvertedSymlink(t *testing.T) {
 }
 
 func TestSend_ReportsPathTooLong(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	first := snapshot(t, p, share, "task")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	first := pooltest.Snapshot(t, p, share, "task")
 	at, err := os.OpenRoot(filepath.Join(p.Path(), "a"))
-	must(t, err)
+	pooltest.Must(t, err)
 	for range 17 {
-		must(t, at.Mkdir("deep"+strings.Repeat("x", 250), 0o755))
+		pooltest.Must(t, at.Mkdir("deep"+strings.Repeat("x", 250), 0o755))
 		next, err := at.OpenRoot("deep" + strings.Repeat("x", 250))
-		must(t, errors.Join(err, at.Close()))
+		pooltest.Must(t, errors.Join(err, at.Close()))
 		at = next
 	}
-	must(t, at.Close())
-	second := snapshot(t, p, share, "task")
+	pooltest.Must(t, at.Close())
+	second := pooltest.Snapshot(t, p, share, "task")
 	for _, parent := range []btrfs.UUID{{}, first.UUID} {
 		_, err := btrfstest.Send(t.Context(), p, io.Discard, btrfs.SendRequest{Snapshot: second.UUID, Parent: parent})
-		wantError(t, err, unix.ENAMETOOLONG)
+		pooltest.WantError(t, err, unix.ENAMETOOLONG)
 		if err == nil || !strings.Contains(err.Error(), `after "deepxxx`) {
 			t.Errorf("%v does not name the path", err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/machine/rockstor"
 )
 
@@ -21,7 +22,7 @@ var snapshotStores = []string{".snapshots", "timeshift-btrfs"}
 // inSnapshotStore also covers the directory through which a conversion passes its subvolume.
 func inSnapshotStore(path string) bool {
 	return slices.ContainsFunc(strings.Split(path, "/"), func(name string) bool {
-		return slices.Contains(snapshotStores, name) || strings.HasPrefix(name, asidePrefix)
+		return slices.Contains(snapshotStores, name) || strings.HasPrefix(name, ConversionPrefix)
 	})
 }
 
@@ -41,12 +42,12 @@ func isReadOnlyCopy(s Subvolume) bool {
 // holdsOnlySubvolumes reports whether name is a subvolume, or a directory that only leads to
 // subvolumes, like btrbk's. It stops at the first other entry and updates no access time.
 func holdsOnlySubvolumes(parent *os.File, name string) bool {
-	dir, err := openBeneath(parent, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
+	dir, err := sys.OpenBeneath(parent, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
 	if err != nil {
 		return false
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if checkSubvolume(dir) == nil {
+	if CheckSubvolume(dir) == nil {
 		return true
 	}
 	for empty := true; ; empty = false {

@@ -15,13 +15,14 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestShares_IgnoreSnapshotsOfOtherTools(t *testing.T) {
-	p := newPool(t, "")
-	home := newShare(t, p, "home")
-	newShare(t, p, "home/.snapshots")
-	newShare(t, p, "home/vm")
+	p := pooltest.NewPool(t, "")
+	home := pooltest.NewShare(t, p, "home")
+	pooltest.NewShare(t, p, "home/.snapshots")
+	pooltest.NewShare(t, p, "home/vm")
 	for at, readOnly := range map[string]bool{
 		"home/.snapshots/1/snapshot":                 true,
 		"home/.snapshots/2/snapshot":                 false,
@@ -31,16 +32,16 @@ func TestShares_IgnoreSnapshotsOfOtherTools(t *testing.T) {
 		"timeshift-btrfs/snapshots/2026-01-01/@home": false,
 	} {
 		dir, name := filepath.Split(filepath.Join(p.Path(), at))
-		must(t, os.MkdirAll(dir, 0o755))
-		must(t, btrfs.CreateSnapshot(openDir(t, dir), name, openDir(t, home.Path), readOnly))
+		pooltest.Must(t, os.MkdirAll(dir, 0o755))
+		pooltest.Must(t, btrfs.CreateSnapshot(pooltest.OpenDir(t, dir), name, pooltest.OpenDir(t, home.Path), readOnly))
 	}
-	must(t, overwrite(p.Path()+"/mixed"))
-	must(t, overwrite(p.Path()+"/timeshift-btrfs"))
+	pooltest.Must(t, overwrite(p.Path()+"/mixed"))
+	pooltest.Must(t, overwrite(p.Path()+"/timeshift-btrfs"))
 
 	shares, err := p.Shares(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	home, err = p.Share(t.Context(), "home")
-	must(t, err)
+	pooltest.Must(t, err)
 	if want := []string{"vm"}; len(shares) != 2 || !slices.Equal(shares[0].Nested, want) || !slices.Equal(home.Nested, want) {
 		t.Errorf("Shares() = %+v and Share() = %+v, want only home and home/vm", shares, home)
 	}
@@ -51,19 +52,19 @@ func TestShares_IgnoreSnapshotsOfOtherTools(t *testing.T) {
 
 func TestSend_WaitsForDeduplication(t *testing.T) {
 	const size = 16 << 20
-	p := newPool(t, "")
-	share := newShare(t, p, "share")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "share")
 	for _, dir := range []string{p.Path(), share.Path} {
 		file, err := os.Create(dir + "/file")
-		must(t, err)
+		pooltest.Must(t, err)
 		for at := int64(4096); at < size; at += 8192 { // many extents make deduplication slow
 			_, err := file.WriteAt(make([]byte, 4096), at)
-			must(t, err)
+			pooltest.Must(t, err)
 		}
-		must(t, file.Close())
+		pooltest.Must(t, file.Close())
 	}
-	parent, snap := snapshot(t, p, share, "task"), snapshot(t, p, share, "task")
-	from, to := openDir(t, p.Path()+"/file"), openDir(t, snapshotPath(p, parent)+"/file")
+	parent, snap := pooltest.Snapshot(t, p, share, "task"), pooltest.Snapshot(t, p, share, "task")
+	from, to := pooltest.OpenDir(t, p.Path()+"/file"), pooltest.OpenDir(t, snapshotPath(p, parent)+"/file")
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -86,20 +87,20 @@ func TestSend_WaitsForDeduplication(t *testing.T) {
 
 func TestPool_DistinguishesClonedDisk(t *testing.T) {
 	p := btrfstest.NewPool(t, btrfstest.PoolOptions{})
-	newShare(t, p, "share")
-	clone := openPool(t, btrfstest.MountClone(t, p))
+	pooltest.NewShare(t, p, "share")
+	clone := pooltest.OpenPool(t, btrfstest.MountClone(t, p))
 	if a, b := btrfs.MountAt(p.Path()), btrfs.MountAt(clone.Path()); a.Duplicate || !b.Duplicate || a.UUID != b.UUID {
 		t.Errorf("original is %+v, clone is %+v", a, b)
 	}
 	_, err := p.Share(t.Context(), clone.Path()+"/share")
-	wantError(t, err, fs.ErrNotExist)
+	pooltest.WantError(t, err, fs.ErrNotExist)
 
 	const size = 4 << 20
 	before, err := clone.Space()
-	must(t, err)
-	must(t, os.WriteFile(clone.Path()+"/pending", make([]byte, size), 0o600))
+	pooltest.Must(t, err)
+	pooltest.Must(t, os.WriteFile(clone.Path()+"/pending", make([]byte, size), 0o600))
 	after, err := clone.Space()
-	must(t, err)
+	pooltest.Must(t, err)
 	if after.Free > before.Free-size/2 {
 		t.Errorf("free space went from %d to %d after writing %d bytes", before.Free, after.Free, size)
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // ownerName is the file in .btrmesh that names the appliance that uses the pool.
@@ -27,16 +29,16 @@ func (p *Pool) owner() (id string, used bool, err error) {
 		return "", true, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	file, err := openBeneath(dir, ownerName, unix.O_RDONLY|unix.O_NOATIME, 0)
+	file, err := sys.OpenBeneath(dir, ownerName, unix.O_RDONLY|unix.O_NOATIME, 0)
 	if errors.Is(err, unix.ENOENT) {
 		return "", true, nil
 	}
 	if err != nil {
-		return "", true, fail("read owner of pool", p.path, err)
+		return "", true, sys.Fail("read owner of pool", p.path, err)
 	}
 	defer file.Close() //nolint:errcheck // opened for reading
 	text, err := io.ReadAll(io.LimitReader(file, maxOwnerBytes))
-	return string(text), true, fail("read owner of pool", p.path, err)
+	return string(text), true, sys.Fail("read owner of pool", p.path, err)
 }
 
 // claims serializes writes to owner files. The pool lock excludes other processes, but this process
@@ -62,13 +64,13 @@ func (p *Pool) Claim(id string) error {
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	return fail("record owner of pool", p.path, ReplaceFile(dir, ownerName, []byte(id)))
+	return sys.Fail("record owner of pool", p.path, ReplaceFile(dir, ownerName, []byte(id)))
 }
 
 // ReplaceFile atomically and durably replaces the content of the file name in dir.
 func ReplaceFile(dir *os.File, name string, content []byte) error {
 	part := name + ".new"
-	file, err := openBeneath(dir, part, unix.O_WRONLY|unix.O_CREAT|unix.O_TRUNC, 0o600)
+	file, err := sys.OpenBeneath(dir, part, unix.O_WRONLY|unix.O_CREAT|unix.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -86,7 +88,7 @@ func ReplaceFile(dir *os.File, name string, content []byte) error {
 // ErrInUse if another Pool holds the lock. It does nothing if p is already locked or the pool is
 // read-only.
 func (p *Pool) Lock() (err error) {
-	defer wrapError("lock pool", p.path, &err)
+	defer sys.WrapError("lock pool", p.path, &err)
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.locked != nil || p.ReadOnly() {

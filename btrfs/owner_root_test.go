@@ -9,13 +9,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestClaim_RecordsOwner(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	for _, want := range []string{"", "peer:a", "peer:b"} {
 		if want != "" {
-			must(t, p.Claim(want))
+			pooltest.Must(t, p.Claim(want))
 		}
 		if m := btrfs.MountAt(p.Path()); m.Err != nil || m.Owner != want || m.Used != (want != "") {
 			t.Errorf("mount is %+v, want owner %q", m, want)
@@ -27,10 +28,10 @@ func TestClaim_RecordsOwner(t *testing.T) {
 }
 
 func TestClaim_Concurrent(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	var g errgroup.Group
 	for range 20 {
 		g.Go(func() error { return p.Claim("peer:a") })
 	}
-	must(t, g.Wait())
+	pooltest.Must(t, g.Wait())
 }

@@ -12,6 +12,9 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Pool is an open directory on a mounted btrfs file system that contains shares and the .btrmesh
@@ -39,7 +42,7 @@ type Pool struct {
 // disk, and be hidden once the intended disk is mounted.
 func OpenMounted(path string) (*Pool, error) {
 	if err := checkMountPoint(path); err != nil {
-		return nil, fail("open pool", path, err)
+		return nil, sys.Fail("open pool", path, err)
 	}
 	return OpenPool(path)
 }
@@ -50,7 +53,7 @@ func OpenPool(path string) (*Pool, error) {
 	const op = "open pool"
 	dir, err := os.OpenFile(path, os.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
-		return nil, fail(op, path, errnoOf(err))
+		return nil, sys.Fail(op, path, sys.ErrnoOf(err))
 	}
 	uuid, label, err := identify(dir)
 	var info fsInfo
@@ -59,7 +62,7 @@ func OpenPool(path string) (*Pool, error) {
 	}
 	if err != nil {
 		_ = dir.Close()
-		return nil, fail(op, path, err)
+		return nil, sys.Fail(op, path, err)
 	}
 	return &Pool{path: path, dir: dir, uuid: uuid, fsid: info.fsid, label: label, index: &Index{}, opened: info.generation}, nil
 }
@@ -94,6 +97,15 @@ func (p *Pool) sysfsDir() string { return "/sys/fs/btrfs/" + p.fsid.String() }
 // Path returns the path the pool was opened by.
 func (p *Pool) Path() string { return p.path }
 
+// Root returns the pool's open directory. The caller must not close it.
+func (p *Pool) Root() *os.File { return p.dir }
+
+// BlockSize returns the unit of data extents, in bytes.
+func (p *Pool) BlockSize() (uint64, error) {
+	info, err := readFSInfo(p.dir)
+	return uint64(info.sectorSize), err
+}
+
 // Sync commits the running transaction; see [Sync].
 func (p *Pool) Sync() error { return Sync(p.dir) }
 
@@ -101,10 +113,10 @@ func (p *Pool) Sync() error { return Sync(p.dir) }
 // some time after a commit, and the space counts as free after the next commit.
 func (p *Pool) AwaitFreed(ctx context.Context) error {
 	const pollDelay = 50 * time.Millisecond
-	first, last := key{orphanID, typeOrphanItem, 0}, key{orphanID, typeOrphanItem, math.MaxUint64}
+	first, last := fstree.Key{Id: fstree.OrphanID, Kind: fstree.TypeOrphanItem, Offset: 0}, fstree.Key{Id: fstree.OrphanID, Kind: fstree.TypeOrphanItem, Offset: math.MaxUint64}
 	for {
 		left, err := 0, error(nil)
-		for _, failed := range search(p.dir, treeRoots, first, last) {
+		for _, failed := range fstree.Search(p.dir, fstree.TreeRoots, first, last) {
 			left, err = left+1, errors.Join(err, failed)
 		}
 		if err = errors.Join(err, p.Sync()); left == 0 || err != nil {
@@ -147,7 +159,7 @@ func identify(dir *os.File) (UUID, string, error) {
 		return UUID{}, "", err
 	}
 	var label [256]byte
-	if err := ioctl(dir, iocGetLabel, unsafe.Pointer(&label)); err != nil {
+	if err := sys.Ioctl(dir, sys.IocGetLabel, unsafe.Pointer(&label)); err != nil {
 		return UUID{}, "", fmt.Errorf("read label: %w", err)
 	}
 	uuid, err := uuidOnDisk(dir, info)
@@ -166,7 +178,7 @@ const incompatMetadataUUID = 1 << 10
 // UUID.
 func uuidOnDisk(dir *os.File, info fsInfo) (UUID, error) {
 	var has features
-	if err := ioctl(dir, iocGetFeatures, unsafe.Pointer(&has)); err != nil {
+	if err := sys.Ioctl(dir, sys.IocGetFeatures, unsafe.Pointer(&has)); err != nil {
 		return UUID{}, fmt.Errorf("read features: %w", err)
 	}
 	if has.incompat&incompatMetadataUUID != 0 || info.metadataUUID.IsZero() {
@@ -183,7 +195,7 @@ const (
 
 func readFSInfo(dir *os.File) (fsInfo, error) {
 	info := fsInfo{flags: fsInfoGeneration | fsInfoMetadataUUID}
-	if err := ioctl(dir, iocFSInfo, unsafe.Pointer(&info)); err != nil {
+	if err := sys.Ioctl(dir, sys.IocFSInfo, unsafe.Pointer(&info)); err != nil {
 		return fsInfo{}, fmt.Errorf("read file system information: %w", err)
 	}
 	return info, nil

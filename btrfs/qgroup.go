@@ -12,9 +12,12 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
-// Item types of the quota tree, besides typeQgroupInfo.
+// Item types of the quota tree, besides TypeQgroupInfo.
 const (
 	typeQgroupStatus   = 240
 	typeQgroupLimit    = 244
@@ -50,8 +53,8 @@ const (
 
 // quotaItems calls visit for each item of the quota tree in a key range. The items hold only 64-bit
 // fields; missing ones are zero. A file system without quotas has no items.
-func quotaItems(fs *os.File, first, last key, visit func(k key, fields [4]uint64)) error {
-	for it, err := range search(fs, treeQuota, first, last) {
+func quotaItems(fs *os.File, first, last fstree.Key, visit func(k fstree.Key, fields [4]uint64)) error {
+	for it, err := range fstree.Search(fs, fstree.TreeQuota, first, last) {
 		if errors.Is(err, unix.ENOENT) {
 			return nil
 		}
@@ -59,17 +62,17 @@ func quotaItems(fs *os.File, first, last key, visit func(k key, fields [4]uint64
 			return err
 		}
 		var fields [4]uint64
-		for i := range min(len(fields), len(it.data)/8) {
-			fields[i] = binary.LittleEndian.Uint64(it.data[8*i:])
+		for i := range min(len(fields), len(it.Data)/8) {
+			fields[i] = binary.LittleEndian.Uint64(it.Data[8*i:])
 		}
-		visit(it.key, fields)
+		visit(it.Key, fields)
 	}
 	return nil
 }
 
 func readQuotaStatus(fs *os.File) (status quotaStatus, err error) {
-	k := key{kind: typeQgroupStatus}
-	err = quotaItems(fs, k, k, func(_ key, fields [4]uint64) { status = quotaStatus(fields[2]) })
+	k := fstree.Key{Kind: typeQgroupStatus}
+	err = quotaItems(fs, k, k, func(_ fstree.Key, fields [4]uint64) { status = quotaStatus(fields[2]) })
 	return status, err
 }
 
@@ -80,8 +83,8 @@ func parentQgroups(fs *os.File, id uint64) (parents []qgroupID, err error) {
 	if err != nil || status&(quotaOn|quotaSimple) != quotaOn {
 		return nil, err
 	}
-	first, last := key{id, typeQgroupRelation, firstHigherQgroup}, key{id, typeQgroupRelation, math.MaxUint64}
-	err = quotaItems(fs, first, last, func(k key, _ [4]uint64) { parents = append(parents, qgroupID(k.offset)) })
+	first, last := fstree.Key{Id: id, Kind: typeQgroupRelation, Offset: firstHigherQgroup}, fstree.Key{Id: id, Kind: typeQgroupRelation, Offset: math.MaxUint64}
+	err = quotaItems(fs, first, last, func(k fstree.Key, _ [4]uint64) { parents = append(parents, qgroupID(k.Offset)) })
 	return parents, err
 }
 
@@ -117,12 +120,12 @@ func inheritanceOf(src *os.File) (*qgroupInherit, error) {
 // still needs it.
 func destroyQgroup(fs *os.File, id uint64) error {
 	args := struct{ create, id uint64 }{id: id} // struct btrfs_ioctl_qgroup_create_args
-	err := ioctl(fs, iocQgroupCreate, unsafe.Pointer(&args))
+	err := sys.Ioctl(fs, sys.IocQgroupCreate, unsafe.Pointer(&args))
 	quotasOff := errors.Is(err, unix.ENOTCONN)
 	if quotasOff || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EBUSY) {
 		return nil
 	}
-	return failIoctl("remove quota group "+qgroupID(id).String()+" of", fs.Name(), err)
+	return sys.FailIoctl("remove quota group "+qgroupID(id).String()+" of", fs.Name(), err)
 }
 
 // deletedSubvolume is a subvolume whose quota group the kernel will leave behind. The group can be
@@ -184,7 +187,7 @@ func (p *Pool) removeQueuedQgroups() (failed error) {
 // isReclaimed updates s and reports whether the reclaiming of its space is committed.
 func (p *Pool) isReclaimed(s *deletedSubvolume) (bool, error) {
 	if s.reclaimed == 0 {
-		for _, err := range search(p.dir, treeRoots, key{s.id, typeRootItem, 0}, key{s.id, typeRootItem, math.MaxUint64}) {
+		for _, err := range fstree.Search(p.dir, fstree.TreeRoots, fstree.Key{Id: s.id, Kind: fstree.TypeRootItem, Offset: 0}, fstree.Key{Id: s.id, Kind: fstree.TypeRootItem, Offset: math.MaxUint64}) {
 			return false, err
 		}
 		info, err := readFSInfo(p.dir)
@@ -218,18 +221,18 @@ func staleQgroups(fs *os.File) ([]uint64, error) {
 	if err != nil {
 		return nil, err
 	}
-	used, err := referenced(fs, key{offset: rootInode}, key{offset: firstHigherQgroup - 1})
+	used, err := referenced(fs, fstree.Key{Offset: fstree.RootInode}, fstree.Key{Offset: firstHigherQgroup - 1})
 	if err != nil || len(used) == 0 {
 		return nil, err
 	}
 	var newest uint64
-	for it, err := range search(fs, treeRoots, key{id: rootInode}, key{id: firstHigherQgroup}) {
+	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: firstHigherQgroup}) {
 		if err != nil {
 			return nil, err
 		}
-		if it.kind == typeRootItem {
-			newest = it.id
-			delete(used, it.id)
+		if it.Kind == fstree.TypeRootItem {
+			newest = it.Id
+			delete(used, it.Id)
 		}
 	}
 	var stale []uint64

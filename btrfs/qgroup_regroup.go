@@ -8,6 +8,9 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // regroupSnapshots repairs inconsistent quotas after Rockstor has given its shares new groups, which it does at a restart
@@ -31,18 +34,18 @@ func (p *Pool) regroupSnapshots(ctx context.Context) error {
 	}
 	hasChanged := false
 	for _, args := range changes {
-		switch err := ioctl(p.dir, iocQgroupAssign, unsafe.Pointer(&args)); {
+		switch err := sys.Ioctl(p.dir, sys.IocQgroupAssign, unsafe.Pointer(&args)); {
 		case err == nil:
 			hasChanged = true
 		case errors.Is(err, unix.EEXIST), errors.Is(err, unix.ENOENT): // changed or deleted meanwhile
 		default:
-			return failIoctl("change quota group "+args.group.String()+" of", p.path, err)
+			return sys.FailIoctl("change quota group "+args.group.String()+" of", p.path, err)
 		}
 	}
 	if !hasChanged {
 		return nil
 	}
-	return failIoctl("rescan quotas of", p.path, ioctl(p.dir, iocRescan, unsafe.Pointer(new(rescanArgs))))
+	return sys.FailIoctl("rescan quotas of", p.path, sys.Ioctl(p.dir, sys.IocRescan, unsafe.Pointer(new(rescanArgs))))
 }
 
 // qgroupAssignment is struct btrfs_ioctl_qgroup_assign_args.
@@ -112,7 +115,7 @@ func (p *Pool) planRegrouping(ctx context.Context) ([]qgroupAssignment, error) {
 		if len(changes) == 0 {
 			continue
 		}
-		dir, err := findDir(p.dir)(inode{t.ParentID, t.dir})
+		dir, err := fstree.FindDir(p.dir)(fstree.InodeID{Tree: t.ParentID, Number: t.dir})
 		if err != nil && !errors.Is(err, unix.ENOENT) {
 			return nil, err
 		}

@@ -15,46 +15,47 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/test/support/pooltest"
 )
 
 // quotaShare returns a pool with consistent quotas and a share that is in the given groups.
 func quotaShare(t *testing.T, groups ...string) (*btrfs.Pool, btrfs.Share) {
 	t.Helper()
-	p := newPool(t, "")
-	run(t, "btrfs", "quota", "enable", p.Path())
+	p := pooltest.NewPool(t, "")
+	pooltest.Run(t, "btrfs", "quota", "enable", p.Path())
 	rescan(t, p)
-	share := newShare(t, p, "share")
+	share := pooltest.NewShare(t, p, "share")
 	for _, group := range groups {
-		run(t, "btrfs", "qgroup", "create", group, p.Path())
-		run(t, "btrfs", "qgroup", "assign", fmt.Sprint("0/", share.ID), group, p.Path())
+		pooltest.Run(t, "btrfs", "qgroup", "create", group, p.Path())
+		pooltest.Run(t, "btrfs", "qgroup", "assign", fmt.Sprint("0/", share.ID), group, p.Path())
 	}
-	must(t, os.WriteFile(share.Path+"/data", make([]byte, 1<<20), 0o600))
+	pooltest.Must(t, os.WriteFile(share.Path+"/data", make([]byte, 1<<20), 0o600))
 	rescan(t, p)
 	return p, share
 }
 
 func rescan(t *testing.T, p *btrfs.Pool) {
 	t.Helper()
-	must(t, p.SyncFS())
-	run(t, "btrfs", "quota", "rescan", "-w", p.Path())
-	must(t, p.SyncFS())
+	pooltest.Must(t, p.SyncFS())
+	pooltest.Run(t, "btrfs", "quota", "rescan", "-w", p.Path())
+	pooltest.Must(t, p.SyncFS())
 }
 
 // churn changes the share, and takes and deletes a snapshot, three times.
 func churn(t *testing.T, p *btrfs.Pool, share btrfs.Share) {
 	t.Helper()
 	for range 3 {
-		snap := snapshot(t, p, share, "task")
-		must(t, overwrite(share.Path))
-		must(t, p.ReleaseSnapshot(t.Context(), snap, "task"))
+		snap := pooltest.Snapshot(t, p, share, "task")
+		pooltest.Must(t, overwrite(share.Path))
+		pooltest.Must(t, p.ReleaseSnapshot(t.Context(), snap, "task"))
 	}
 	awaitCleaner(t, p)
 }
 
 func awaitCleaner(t *testing.T, p *btrfs.Pool) {
 	t.Helper()
-	run(t, "mount", "-o", "remount,commit=1", p.Path())
-	must(t, p.AwaitFreed(t.Context()))
+	pooltest.Run(t, "mount", "-o", "remount,commit=1", p.Path())
+	pooltest.Must(t, p.AwaitFreed(t.Context()))
 }
 
 func TestQgroups_NoneLeftBehind(t *testing.T) {
@@ -64,7 +65,7 @@ func TestQgroups_NoneLeftBehind(t *testing.T) {
 		// A kernel that removes groups itself does so just after it has freed the space.
 		for end := time.Now().Add(30 * time.Second); ; time.Sleep(time.Second) {
 			groups, err := p.Referenced()
-			must(t, err)
+			pooltest.Must(t, err)
 			if len(groups) == want {
 				return
 			}
@@ -76,23 +77,23 @@ func TestQgroups_NoneLeftBehind(t *testing.T) {
 	var index btrfs.Index
 	p.UseIndex(&index)
 	churn(t, p, share)
-	later := openPool(t, p.Path()) // as the daemon does for every check
+	later := pooltest.OpenPool(t, p.Path()) // as the daemon does for every check
 	later.UseIndex(&index)
-	must(t, later.Close())
+	pooltest.Must(t, later.Close())
 	wantGroups(2)
 
-	run(t, "btrfs", "subvolume", "delete", newShare(t, p, "deleted").Path) // leaves its group on an old kernel
+	pooltest.Run(t, "btrfs", "subvolume", "delete", pooltest.NewShare(t, p, "deleted").Path) // leaves its group on an old kernel
 	awaitCleaner(t, p)
-	snapshot(t, p, share, "task")
+	pooltest.Snapshot(t, p, share, "task")
 	_, err := p.SweepSnapshots(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	wantGroups(3)
 }
 
 func TestQgroups_LimitsSurviveSnapshots(t *testing.T) {
 	p, share := quotaShare(t, "2015/1")
-	limited := newShare(t, p, "limited")
-	run(t, "btrfs", "qgroup", "limit", "4M", limited.Path)
+	limited := pooltest.NewShare(t, p, "limited")
+	pooltest.Run(t, "btrfs", "qgroup", "limit", "4M", limited.Path)
 	churn(t, p, share)
 	if got := health(t, p).Quotas; got != btrfs.QuotasValid {
 		t.Errorf("Quotas = %d, want valid", got)
@@ -100,9 +101,9 @@ func TestQgroups_LimitsSurviveSnapshots(t *testing.T) {
 	var err error
 	for i := 0; i < 8 && err == nil; i++ {
 		err = os.WriteFile(fmt.Sprint(limited.Path, "/", i), make([]byte, 1<<20), 0o600)
-		must(t, p.SyncFS())
+		pooltest.Must(t, p.SyncFS())
 	}
-	wantError(t, err, unix.EDQUOT)
+	pooltest.WantError(t, err, unix.EDQUOT)
 }
 
 func TestQuotaConflict_PredictsInconsistency(t *testing.T) {
@@ -119,12 +120,12 @@ func TestQuotaConflict_PredictsInconsistency(t *testing.T) {
 		t.Run(fmt.Sprint(len(c.groups), c.outside), func(t *testing.T) {
 			p, share := quotaShare(t, c.groups...)
 			if c.outside {
-				run(t, "btrfs", "subvolume", "snapshot", "-r", share.Path, p.Path()+"/other")
+				pooltest.Run(t, "btrfs", "subvolume", "snapshot", "-r", share.Path, p.Path()+"/other")
 				rescan(t, p)
 			}
 			reason, err := p.QuotaConflict(share)
-			must(t, err)
-			snapshot(t, p, share, "task")
+			pooltest.Must(t, err)
+			pooltest.Snapshot(t, p, share, "task")
 			got := health(t, p).Quotas
 			if !strings.Contains(reason, c.want) || (reason != "") != (c.want != "") || (got == btrfs.QuotasInaccurate) != (c.want != "") {
 				t.Errorf("conflict %q and quota health %d, want conflict %q", reason, got, c.want)
@@ -136,36 +137,36 @@ func TestQuotaConflict_PredictsInconsistency(t *testing.T) {
 // restoreAs makes the share name from a snapshot, as a restore does.
 func restoreAs(t *testing.T, p *btrfs.Pool, snap btrfs.Snapshot, name string) btrfs.Share {
 	t.Helper()
-	must(t, receive.NewTarget(p, slog.New(slog.DiscardHandler)).Restore(t.Context(), receive.Received{UUID: snap.UUID}, name))
+	pooltest.Must(t, receive.NewTarget(p, slog.New(slog.DiscardHandler)).Restore(t.Context(), receive.Received{UUID: snap.UUID}, name))
 	shares, err := p.Shares(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	return shares[slices.IndexFunc(shares, func(s btrfs.Share) bool { return s.Name == name })]
 }
 
 func TestQgroups_RockstorImportsRestoredShare(t *testing.T) {
 	p, old := quotaShare(t, "2015/1")
-	snap := snapshot(t, p, old, "task")
+	snap := pooltest.Snapshot(t, p, old, "task")
 	restored := restoreAs(t, p, snap, "restored")
-	run(t, "btrfs", "qgroup", "create", "2015/2", p.Path())
-	run(t, "btrfs", "qgroup", "assign", "--no-rescan", fmt.Sprint("0/", restored.ID), "2015/2", p.Path())
+	pooltest.Run(t, "btrfs", "qgroup", "create", "2015/2", p.Path())
+	pooltest.Run(t, "btrfs", "qgroup", "assign", "--no-rescan", fmt.Sprint("0/", restored.ID), "2015/2", p.Path())
 
-	must(t, p.ReleaseSnapshot(t.Context(), snap, "task"))
-	run(t, "btrfs", "subvolume", "delete", old.Path)
+	pooltest.Must(t, p.ReleaseSnapshot(t.Context(), snap, "task"))
+	pooltest.Run(t, "btrfs", "subvolume", "delete", old.Path)
 	awaitCleaner(t, p)
 	rescan(t, p)
-	snapshot(t, p, restored, "task")
+	pooltest.Snapshot(t, p, restored, "task")
 	if got := health(t, p).Quotas; got != btrfs.QuotasValid {
 		t.Errorf("Quotas = %d after a snapshot of the restored share, want valid", got)
 	}
 	_, err := p.SweepSnapshots(t.Context()) // an old kernel leaves the groups of deleted subvolumes
-	must(t, err)
-	run(t, "btrfs", "qgroup", "destroy", "2015/1", p.Path())
+	pooltest.Must(t, err)
+	pooltest.Run(t, "btrfs", "qgroup", "destroy", "2015/1", p.Path())
 }
 
 func TestQgroups_RestoredShareStaysInCommonGroup(t *testing.T) {
 	p, share := quotaShare(t, "1/1")
-	restoreAs(t, p, snapshot(t, p, share, "task"), "restored")
-	snapshot(t, p, share, "task")
+	restoreAs(t, p, pooltest.Snapshot(t, p, share, "task"), "restored")
+	pooltest.Snapshot(t, p, share, "task")
 	if got := health(t, p).Quotas; got != btrfs.QuotasValid {
 		t.Errorf("Quotas = %d, want valid", got)
 	}

@@ -6,6 +6,9 @@ import (
 	"math"
 	"os"
 	"unsafe"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // QuotaHealth says whether the quota figures of a pool can be trusted.
@@ -45,14 +48,14 @@ type rescanArgs struct {
 
 func isRescanning(dir *os.File) (bool, error) {
 	var args rescanArgs
-	err := ioctl(dir, iocRescanStatus, unsafe.Pointer(&args))
+	err := sys.Ioctl(dir, sys.IocRescanStatus, unsafe.Pointer(&args))
 	return args.running != 0, err
 }
 
 // hasQgroupLimit reports whether any quota group from first to last has a limit.
 func hasQgroupLimit(dir *os.File, first, last qgroupID) (isLimited bool, err error) {
 	const maxReferenced, maxExclusive = 1 << 0, 1 << 1 // BTRFS_QGROUP_LIMIT_*
-	err = quotaItems(dir, key{0, typeQgroupLimit, uint64(first)}, key{0, typeQgroupLimit, uint64(last)}, func(_ key, fields [4]uint64) {
+	err = quotaItems(dir, fstree.Key{Id: 0, Kind: typeQgroupLimit, Offset: uint64(first)}, fstree.Key{Id: 0, Kind: typeQgroupLimit, Offset: uint64(last)}, func(_ fstree.Key, fields [4]uint64) {
 		isLimited = isLimited || fields[0]&(maxReferenced|maxExclusive) != 0
 	})
 	return isLimited, err
@@ -61,7 +64,7 @@ func hasQgroupLimit(dir *os.File, first, last qgroupID) (isLimited bool, err err
 // QuotaConflict explains why the kernel cannot keep quota figures valid when share is snapshotted.
 // It returns "" if the kernel can.
 func (p *Pool) QuotaConflict(share Share) (reason string, err error) {
-	defer wrapError("read quota groups of", share.Name, &err)
+	defer sys.WrapError("read quota groups of", share.Name, &err)
 	parents, err := parentQgroups(p.dir, share.ID)
 	switch {
 	case err != nil || len(parents) == 0:
@@ -71,8 +74,8 @@ func (p *Pool) QuotaConflict(share Share) (reason string, err error) {
 	case !kernelAccountsForSnapshots():
 		return "it is in quota group " + parents[0].String() + " and Linux is older than 6.9", nil
 	}
-	k := key{0, typeQgroupInfo, uint64(parents[0])}
-	err = quotaItems(p.dir, k, k, func(_ key, fields [4]uint64) {
+	k := fstree.Key{Id: 0, Kind: fstree.TypeQgroupInfo, Offset: uint64(parents[0])}
+	err = quotaItems(p.dir, k, k, func(_ fstree.Key, fields [4]uint64) {
 		if referenced, exclusive := fields[1], fields[3]; referenced != exclusive {
 			reason = "its quota group " + parents[0].String() + " shares data with subvolumes outside the group"
 		}

@@ -8,6 +8,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // CheckReadable reads the file data of a read-only subvolume, which verifies its checksums. It calls progress
@@ -20,13 +22,13 @@ func CheckReadable(ctx context.Context, subvolume *os.File, progress func(bytes 
 	}
 	r := dataReader{subvolume: subvolume, info: info, buffer: make([]byte, 1<<20), progress: progress}
 	defer r.closeFile()
-	for it, err := range search(subvolume, ownTree, key{id: rootInode}, key{id: lastFreeID}) {
+	for it, err := range fstree.Search(subvolume, fstree.OwnTree, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
 		if err != nil {
 			return err
 		}
 		// The search itself has verified inline data.
-		if e, ok := fileExtentOf(it); ok && e.kind == extentRegular && e.disk != 0 {
-			if err := r.read(ctx, Extent{it.id, int64(e.offset), int64(e.length)}); err != nil {
+		if e, ok := fstree.FileExtentOf(it); ok && e.Kind == fstree.ExtentRegular && e.Disk != 0 {
+			if err := r.read(ctx, Extent{it.Id, int64(e.Offset), int64(e.Length)}); err != nil {
 				return err
 			}
 		}
@@ -49,7 +51,7 @@ type dataReader struct {
 func (r *dataReader) read(ctx context.Context, e Extent) error {
 	if r.file == nil || r.inode != e.Inode {
 		r.closeFile()
-		fd, err := openInode(r.subvolume, r.info.ID, e.Inode, 0, unix.O_RDONLY)
+		fd, err := fstree.OpenInode(r.subvolume, r.info.ID, e.Inode, 0, unix.O_RDONLY)
 		if errors.Is(err, unix.ENOENT) { // an unlinked file
 			return nil
 		}

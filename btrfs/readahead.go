@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/btrfs/snapshot/inodes"
 	"btrmesh/btrfs/snapshot/readahead"
@@ -41,17 +43,17 @@ func (s *sendPlan) newDataFinder() *dataFinder {
 }
 
 // next returns the range of the next item, if it has one.
-func (f *dataFinder) next(it item) (fileRange, bool) {
-	if i, ok := inodeItemOf(it); ok {
-		f.created = i.created
+func (f *dataFinder) next(it fstree.Item) (fileRange, bool) {
+	if i, ok := fstree.InodeItemOf(it); ok {
+		f.created = i.Created
 	}
-	e, ok := fileExtentOf(it)
-	hasBlocks := ok && e.kind == extentRegular && e.disk != 0
-	bypassesCache := e.compressed && f.encoded
-	if !hasBlocks || e.generation < f.since || bypassesCache {
+	e, ok := fstree.FileExtentOf(it)
+	hasBlocks := ok && e.Kind == fstree.ExtentRegular && e.Disk != 0
+	bypassesCache := e.Compressed && f.encoded
+	if !hasBlocks || e.Generation < f.since || bypassesCache {
 		return fileRange{}, false
 	}
-	return fileRange{inode: it.id, created: f.created, offset: int64(e.offset), length: int64(e.length)}, true
+	return fileRange{inode: it.Id, created: f.created, offset: int64(e.Offset), length: int64(e.Length)}, true
 }
 
 // prefetchesFromSurvey reports whether the survey is likely to be short enough to wait for.
@@ -83,7 +85,7 @@ func (s *sendPlan) eachExtent(ctx context.Context, visit func(fileRange) error) 
 	}
 	if !found.listsAll {
 		reads := s.newDataFinder()
-		return s.walk(ctx, reads.since, func(it item) error {
+		return s.walk(ctx, reads.since, func(it fstree.Item) error {
 			if extent, ok := reads.next(it); ok {
 				return visit(extent)
 			}
@@ -136,7 +138,7 @@ func (a *sendAhead) submit(ctx context.Context, isContinued bool) error {
 	job := readahead.Job[descriptor]{
 		Inode: file.inode, Ranges: a.ranges, IsContinued: isContinued,
 		Open: func() (descriptor, error) {
-			fd, err := openInode(a.plan.snapshot, a.plan.sub.ID, file.inode, file.created, unix.O_RDONLY)
+			fd, err := fstree.OpenInode(a.plan.snapshot, a.plan.sub.ID, file.inode, file.created, unix.O_RDONLY)
 			return descriptor(fd), err
 		},
 		Do: func(func() (descriptor, error)) error { return a.position.await(ctx, file.inode, end) },
@@ -194,7 +196,7 @@ func (p *sendPosition) poll() (inode uint64, offset int64) {
 	if path != p.path {
 		p.path = path
 		p.inodeOfPath = 0
-		if f, err := openBeneath(p.snapshot, path, unix.O_PATH, 0); err == nil {
+		if f, err := sys.OpenBeneath(p.snapshot, path, unix.O_PATH, 0); err == nil {
 			var st unix.Stat_t
 			_ = unix.Fstat(int(f.Fd()), &st) // cannot fail for an open file
 			p.inodeOfPath = st.Ino

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 // The test share exceeds both the file limit and the byte limit of readahead.
@@ -28,22 +28,22 @@ const (
 // aheadShare makes a share and a snapshot of it.
 func aheadShare(t *testing.T, p *btrfs.Pool) (btrfs.Share, btrfs.Snapshot) {
 	t.Helper()
-	share := newShare(t, p, "a")
+	share := pooltest.NewShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, btrfstest.Fill(dir+"/small", aheadFiles, 8<<10, 8<<10, 1))
-	must(t, btrfstest.Fill(dir+"/big", 1, aheadBig, aheadBig, 2))
-	return share, snapshot(t, p, share, "task")
+	pooltest.Must(t, btrfstest.Fill(dir+"/small", aheadFiles, 8<<10, 8<<10, 1))
+	pooltest.Must(t, btrfstest.Fill(dir+"/big", 1, aheadBig, aheadBig, 2))
+	return share, pooltest.Snapshot(t, p, share, "task")
 }
 
 // aheadIncrement returns an incremental request for the whole test share, with an empty parent.
 func aheadIncrement(t *testing.T, p *btrfs.Pool) (btrfs.SendRequest, btrfs.Snapshot) {
 	t.Helper()
-	share := newShare(t, p, "a")
-	parent := snapshot(t, p, share, "task")
+	share := pooltest.NewShare(t, p, "a")
+	parent := pooltest.Snapshot(t, p, share, "task")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, btrfstest.Fill(dir+"/small", aheadFiles, 8<<10, 8<<10, 1))
-	must(t, btrfstest.Fill(dir+"/big", 1, aheadBig, aheadBig, 2))
-	snap := snapshot(t, p, share, "task")
+	pooltest.Must(t, btrfstest.Fill(dir+"/small", aheadFiles, 8<<10, 8<<10, 1))
+	pooltest.Must(t, btrfstest.Fill(dir+"/big", 1, aheadBig, aheadBig, 2))
+	snap := pooltest.Snapshot(t, p, share, "task")
 	return btrfs.SendRequest{Snapshot: snap.UUID, Parent: parent.UUID}, snap
 }
 
@@ -55,7 +55,7 @@ func snapshotPath(p *btrfs.Pool, s btrfs.Snapshot) string {
 func cachedBytes(t *testing.T, dir string) int64 {
 	t.Helper()
 	var pages int
-	must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+	pooltest.Must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
@@ -101,7 +101,7 @@ const maxLeftCached = 4 << 20
 
 //test:full
 func TestReadahead_PrefetchesAndEvicts(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	request, snap := aheadIncrement(t, p)
 	dir := snapshotPath(p, snap)
 	open := count(t, "/proc/self/fd")
@@ -117,7 +117,7 @@ func TestReadahead_PrefetchesAndEvicts(t *testing.T) {
 		return len(b), nil
 	})
 	_, err := btrfstest.Send(t.Context(), p, w, request)
-	must(t, err)
+	pooltest.Must(t, err)
 	// Without prefetching, the kernel reads only until the pipe is full and evicts each file.
 	if ahead < 3<<20 {
 		t.Errorf("%d bytes were read ahead", ahead)
@@ -146,7 +146,7 @@ func waitForPages(t *testing.T, dir string, want int64) int64 {
 }
 
 func TestReadahead_EvictsAfterFailure(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	request, snap := aheadIncrement(t, p)
 	full, writes := errors.New("full"), 0
 	w := writerFunc(func(b []byte) (int, error) {
@@ -156,7 +156,7 @@ func TestReadahead_EvictsAfterFailure(t *testing.T) {
 		return 0, full
 	})
 	_, err := btrfstest.Send(t.Context(), p, w, request)
-	wantError(t, err, full)
+	pooltest.WantError(t, err, full)
 	// Reads that were in flight may stay cached.
 	if left := cachedBytes(t, snapshotPath(p, snap)); left > 8<<20 {
 		t.Errorf("%d bytes were left in the page cache", left)
@@ -168,21 +168,21 @@ func TestReadahead_EvictsAfterFailure(t *testing.T) {
 //
 //test:full
 func TestReadahead_StreamMatchesBtrfsProgs(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	share, first := aheadShare(t, p)
 	dir := filepath.Join(p.Path(), "a")
-	scatter(t, filepath.Join(dir, "big/d0000/f000000"), aheadBig)
-	must(t, btrfstest.Fill(dir+"/small", aheadFiles-100, 4<<10, 20<<10, 3))
-	must(t, btrfstest.Fill(dir+"/new", 100, 4<<10, 20<<10, 4))
-	must(t, os.Rename(dir+"/small/d0001", dir+"/renamed"))
-	run(t, "cp", "--reflink=always", dir+"/big/d0000/f000000", dir+"/clone")
-	second := snapshot(t, p, share, "task")
+	pooltest.Scatter(t, filepath.Join(dir, "big/d0000/f000000"), aheadBig)
+	pooltest.Must(t, btrfstest.Fill(dir+"/small", aheadFiles-100, 4<<10, 20<<10, 3))
+	pooltest.Must(t, btrfstest.Fill(dir+"/new", 100, 4<<10, 20<<10, 4))
+	pooltest.Must(t, os.Rename(dir+"/small/d0001", dir+"/renamed"))
+	pooltest.Run(t, "cp", "--reflink=always", dir+"/big/d0000/f000000", dir+"/clone")
+	second := pooltest.Snapshot(t, p, share, "task")
 
 	file := filepath.Join(t.TempDir(), "stream")
-	run(t, "btrfs", "send", "-q", "--proto", "2", "-p", snapshotPath(p, first), "-f", file, snapshotPath(p, second))
+	pooltest.Run(t, "btrfs", "send", "-q", "--proto", "2", "-p", snapshotPath(p, first), "-f", file, snapshotPath(p, second))
 	want, err := os.ReadFile(file)
-	must(t, err)
-	got, _ := send(t, p, btrfs.SendRequest{Snapshot: second.UUID, Parent: first.UUID, Version: 2})
+	pooltest.Must(t, err)
+	got, _ := pooltest.Send(t, p, btrfs.SendRequest{Snapshot: second.UUID, Parent: first.UUID, Version: 2})
 	if !bytes.Equal(got, want) {
 		t.Errorf("%d bytes differ from the %d of btrfs-progs", len(got), len(want))
 	}
@@ -191,33 +191,19 @@ func TestReadahead_StreamMatchesBtrfsProgs(t *testing.T) {
 	}
 }
 
-// scatter rewrites every fourth block of a file.
-func scatter(t *testing.T, path string, size int64) {
-	t.Helper()
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	must(t, err)
-	block, random := make([]byte, 4096), rand.NewChaCha8([32]byte{5})
-	for at := int64(0); at < size; at += 4 * 4096 {
-		_, _ = random.Read(block)
-		_, err := f.WriteAt(block, at)
-		must(t, err)
-	}
-	must(t, errors.Join(f.Sync(), f.Close()))
-}
-
 // Running out of file descriptors stops readahead but not the send.
 //
 //test:full
 func TestReadahead_FailureDoesNotStopSend(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	request, _ := aheadIncrement(t, p)
-	want, _ := send(t, p, request)
+	want, _ := pooltest.Send(t, p, request)
 	var old unix.Rlimit
-	must(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &old))
-	t.Cleanup(func() { must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &old)) })
+	pooltest.Must(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &old))
+	t.Cleanup(func() { pooltest.Must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &old)) })
 	few := unix.Rlimit{Cur: uint64(count(t, "/proc/self/fd")) + 40, Max: old.Max}
-	must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &few))
-	got, _ := send(t, p, request)
+	pooltest.Must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &few))
+	got, _ := pooltest.Send(t, p, request)
 	if !bytes.Equal(got, want) {
 		t.Error("the stream differs without readahead")
 	}

@@ -8,6 +8,9 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // A record is an empty file in .btrmesh/records whose content is split over extended attributes. It
@@ -22,7 +25,7 @@ const (
 
 // RecordNames lists the records of the pool.
 func (p *Pool) RecordNames() (names []string, err error) {
-	defer wrapError("list records", p.path, &err)
+	defer sys.WrapError("list records", p.path, &err)
 	dir, err := p.FindDir(recordsName)
 	if errors.Is(err, unix.ENOENT) {
 		return nil, nil
@@ -45,8 +48,8 @@ func (p *Pool) RecordNames() (names []string, err error) {
 
 // ReadRecord returns the content of a record, or nil if there is none.
 func (p *Pool) ReadRecord(name string) (content []byte, err error) {
-	defer wrapError("read record", path.Join(p.path, DirName, recordsName, name), &err)
-	file, err := p.openFile([]string{recordsName}, name)
+	defer sys.WrapError("read record", path.Join(p.path, DirName, recordsName, name), &err)
+	file, err := p.OpenPrivateFile([]string{recordsName}, name)
 	if errors.Is(err, unix.ENOENT) {
 		return nil, nil
 	}
@@ -71,8 +74,8 @@ func (p *Pool) ReadRecord(name string) (content []byte, err error) {
 
 // RecordWritten returns when a record was last written, as OTransID and OTime for [Pool.NewerFiles].
 func (p *Pool) RecordWritten(name string) (_ Subvolume, err error) {
-	defer wrapError("inspect record", path.Join(p.path, DirName, recordsName, name), &err)
-	file, err := p.openFile([]string{recordsName}, name)
+	defer sys.WrapError("inspect record", path.Join(p.path, DirName, recordsName, name), &err)
+	file, err := p.OpenPrivateFile([]string{recordsName}, name)
 	if err != nil {
 		return Subvolume{}, err
 	}
@@ -82,14 +85,14 @@ func (p *Pool) RecordWritten(name string) (_ Subvolume, err error) {
 		return Subvolume{}, err
 	}
 	const own = 0 // the tree of file
-	written, err := fileTree{file, own}.needInode(st.Ino)
-	return Subvolume{OTransID: written.created, OTime: written.mtime}, err
+	written, err := fstree.Tree{Root: file, Id: own}.NeedInode(st.Ino)
+	return Subvolume{OTransID: written.Created, OTime: written.Mtime}, err
 }
 
 // WriteRecord atomically replaces a record. Unless durable is set, a power failure before the next
 // transaction undoes that. Calls for one name must not overlap.
 func (p *Pool) WriteRecord(name string, content []byte, durable bool) (err error) {
-	defer wrapError("write record", path.Join(p.path, DirName, recordsName, name), &err)
+	defer sys.WrapError("write record", path.Join(p.path, DirName, recordsName, name), &err)
 	if len(content) > maxRecordPieces*recordPieceBytes {
 		return unix.E2BIG
 	}
@@ -111,10 +114,10 @@ func (p *Pool) WriteRecord(name string, content []byte, durable bool) (err error
 }
 
 func createRecord(dir *os.File, name string, content []byte, durable bool) error {
-	if err := unlinkIfPresent(dir, name); err != nil {
+	if err := sys.UnlinkIfPresent(dir, name); err != nil {
 		return err
 	}
-	file, err := openBeneath(dir, name, unix.O_RDONLY|unix.O_CREAT|unix.O_EXCL, 0o600)
+	file, err := sys.OpenBeneath(dir, name, unix.O_RDONLY|unix.O_CREAT|unix.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -134,6 +137,6 @@ func createRecord(dir *os.File, name string, content []byte, durable bool) error
 
 // RemoveRecord removes a record if it exists. durable is as for WriteRecord.
 func (p *Pool) RemoveRecord(name string, durable bool) (err error) {
-	defer wrapError("remove record", path.Join(p.path, DirName, recordsName, name), &err)
+	defer sys.WrapError("remove record", path.Join(p.path, DirName, recordsName, name), &err)
 	return p.removeFile([]string{recordsName}, name, durable)
 }

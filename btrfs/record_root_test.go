@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestRecord_IsReplacedAndRemoved(t *testing.T) {
@@ -40,8 +41,8 @@ func TestRecord_IsReplacedAndRemoved(t *testing.T) {
 
 // A restore may write files in the same transaction as its record.
 func TestRecordWritten_DividesEarlierFilesFromLaterOnes(t *testing.T) {
-	pool := newPool(t, "")
-	share := newShare(t, pool, "restored")
+	pool := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, pool, "restored")
 	hasNewerFilesAfter := func(step func() error) bool {
 		t.Helper()
 		if err := step(); err != nil {

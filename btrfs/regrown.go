@@ -4,6 +4,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // regrown works around a kernel bug that loses data in an incremental stream. It finds the affected files, for
@@ -16,7 +18,7 @@ import (
 // Later files of the stream may clone the block from the receiver's copy, and then lack the bytes too.
 type regrown struct {
 	snapshot *os.File
-	parent   cursor
+	parent   fstree.Cursor
 	since    uint64 // first transaction covered by the stream
 	sector   uint64
 
@@ -29,33 +31,33 @@ type regrown struct {
 type byteSpan struct{ from, to uint64 }
 
 // add processes the next tree item.
-func (r *regrown) add(it item) error {
-	if it.id != r.ino {
-		r.ino = it.id
+func (r *regrown) add(it fstree.Item) error {
+	if it.Id != r.ino {
+		r.ino = it.Id
 		r.size = 0
 	}
-	if e, isExtent := fileExtentOf(it); isExtent && e.kind == extentRegular {
+	if e, isExtent := fstree.FileExtentOf(it); isExtent && e.Kind == fstree.ExtentRegular {
 		r.addReferences(e)
 	}
-	now, isInode := inodeItemOf(it)
-	if !isInode || now.changed < r.since || now.mode&unix.S_IFMT != unix.S_IFREG {
+	now, isInode := fstree.InodeItemOf(it)
+	if !isInode || now.Changed < r.since || now.Mode&unix.S_IFMT != unix.S_IFREG {
 		return nil
 	}
-	r.size = now.size
-	inParent, err := r.parent.find(it.key)
+	r.size = now.Size
+	inParent, err := r.parent.Find(it.Key)
 	if err != nil {
 		return err
 	}
-	before, existed := inodeItemOf(inParent)
-	if !existed || before.created != now.created || before.size >= now.size || before.size%r.sector == 0 {
+	before, existed := fstree.InodeItemOf(inParent)
+	if !existed || before.Created != now.Created || before.Size >= now.Size || before.Size%r.sector == 0 {
 		return nil
 	}
-	return r.checkBlock(before.size)
+	return r.checkBlock(before.Size)
 }
 
 // checkBlock looks at the block in which the current file ends in the parent.
 func (r *regrown) checkBlock(end uint64) error {
-	old, err := blockAt(r.parent.subvolume, r.ino, end)
+	old, err := blockAt(r.parent.Subvolume, r.ino, end)
 	if err != nil || old.disk == 0 {
 		return err
 	}
@@ -70,12 +72,12 @@ func (r *regrown) checkBlock(end uint64) error {
 }
 
 // addReferences adds the omitted bytes that an extent of the current file refers to.
-func (r *regrown) addReferences(e fileExtent) {
-	for _, span := range r.omitted[e.disk] {
-		if span.from < e.decodedOffset || span.from >= e.decodedOffset+e.length {
+func (r *regrown) addReferences(e fstree.FileExtent) {
+	for _, span := range r.omitted[e.Disk] {
+		if span.from < e.DecodedOffset || span.from >= e.DecodedOffset+e.Length {
 			continue
 		}
-		from := e.offset + span.from - e.decodedOffset
+		from := e.Offset + span.from - e.DecodedOffset
 		found := tail{r.ino, from, min(from+span.to-span.from, r.size)}
 		if found.from < found.to && found != r.lost[len(r.lost)-1] {
 			r.lost = append(r.lost, found)
@@ -93,13 +95,13 @@ type storedByte struct {
 const maxExtentBytes = 256 << 20
 
 func blockAt(subvolume *os.File, inode, at uint64) (found storedByte, err error) {
-	first := key{inode, typeExtentData, at - min(at, maxExtentBytes)}
-	for it, err := range search(subvolume, ownTree, first, key{inode, typeExtentData, at}) {
+	first := fstree.Key{Id: inode, Kind: fstree.TypeExtentData, Offset: at - min(at, maxExtentBytes)}
+	for it, err := range fstree.Search(subvolume, fstree.OwnTree, first, fstree.Key{Id: inode, Kind: fstree.TypeExtentData, Offset: at}) {
 		if err != nil {
 			return storedByte{}, err
 		}
-		if e, ok := fileExtentOf(it); ok && e.kind == extentRegular && e.disk != 0 && at < e.offset+e.length {
-			found = storedByte{e.disk, e.decodedOffset + at - e.offset}
+		if e, ok := fstree.FileExtentOf(it); ok && e.Kind == fstree.ExtentRegular && e.Disk != 0 && at < e.Offset+e.Length {
+			found = storedByte{e.Disk, e.DecodedOffset + at - e.Offset}
 		}
 	}
 	return found, nil

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/sendstream"
 )
 
@@ -50,8 +51,8 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 }
 
 // walk visits the items in leaves written in transaction since or later.
-func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(item) error) error {
-	for it, err := range searchSince(s.snapshot, s.sub.ID, since, key{id: rootInode}, key{id: lastFreeID}) {
+func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(fstree.Item) error) error {
+	for it, err := range fstree.SearchSince(s.snapshot, s.sub.ID, since, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
 		if err != nil {
 			return err
 		}

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Replaceable reports whether a received subvolume can be replaced by an identical one with another
 // UUID. That is the case unless it is mounted or a share or source snapshot was made from it.
 func (p *Pool) Replaceable(ctx context.Context, s Subvolume) (ok bool, err error) {
-	defer wrapError("find users of subvolume", s.UUID.String(), &err)
+	defer sys.WrapError("find users of subvolume", s.UUID.String(), &err)
 	pool, err := mountUnder(p.dir)
 	if err != nil {
 		return false, err

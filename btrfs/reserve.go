@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Deleting a subvolume reserves a few blocks in the quota groups of the enclosing subvolume, and
@@ -74,7 +76,7 @@ func (p *Pool) releaseReserve() error {
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	if err := unix.Unlinkat(int(dir.Fd()), reserveName, 0); err != nil && !errors.Is(err, unix.ENOENT) {
-		return fail("release reserve", dir.Name()+"/"+reserveName, err)
+		return sys.Fail("release reserve", dir.Name()+"/"+reserveName, err)
 	}
 	return Sync(dir)
 }
@@ -87,7 +89,7 @@ func (p *Pool) allocateReserve() {
 		return
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	file, err := openBeneath(dir, newReserve, unix.O_WRONLY|unix.O_CREAT, 0o600)
+	file, err := sys.OpenBeneath(dir, newReserve, unix.O_WRONLY|unix.O_CREAT, 0o600)
 	if err != nil {
 		return
 	}

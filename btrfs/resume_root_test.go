@@ -17,6 +17,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 // positionsOf returns the position after each command of a stream except the end command.
@@ -42,17 +43,17 @@ func positionsOf(t *testing.T, stream []byte) (list []sendstream.Position) {
 
 //test:full
 func TestSend_ResumesFromPosition(t *testing.T) {
-	p := newPool(t, "compress=zstd")
+	p := pooltest.NewPool(t, "compress=zstd")
 	first, second := history(t, p)
 	for _, name := range []string{"x", "1/y"} { // SEND omits the tails of these files
 		f, err := os.Create(filepath.Join(p.Path(), "a", name))
-		must(t, err)
+		pooltest.Must(t, err)
 		_, err = f.WriteString(strings.Repeat("so little ", 42)[:413])
-		must(t, errors.Join(err, f.Sync(), unix.Fallocate(int(f.Fd()), 0, 413, 600), f.Close()))
+		pooltest.Must(t, errors.Join(err, f.Sync(), unix.Fallocate(int(f.Fd()), 0, 413, 600), f.Close()))
 	}
 	share, err := p.Share(t.Context(), "a")
-	must(t, err)
-	grown := snapshot(t, p, share, "task")
+	pooltest.Must(t, err)
+	grown := pooltest.Snapshot(t, p, share, "task")
 	for name, r := range map[string]btrfs.SendRequest{
 		"full":                       {Snapshot: first.UUID, Version: 1},
 		"full compressed":            {Snapshot: first.UUID, Version: 2, Compressed: true},
@@ -60,13 +61,13 @@ func TestSend_ResumesFromPosition(t *testing.T) {
 		"full, omitted tails":        {Snapshot: grown.UUID, Version: 2, Compressed: true},
 		"incremental, omitted tails": {Snapshot: grown.UUID, Parent: second.UUID, Version: 2, Compressed: true},
 	} {
-		stream, _ := send(t, p, r)
+		stream, _ := pooltest.Send(t, p, r)
 		all := positionsOf(t, stream)
 		for i := range 7 {
 			r.From = all[i*(len(all)-1)/6]
 			var rest bytes.Buffer
 			stats, err := btrfstest.Send(t.Context(), p, &rest, r)
-			must(t, err)
+			pooltest.Must(t, err)
 			header := len("btrfs-stream\x00") + 4
 			if want := slices.Concat(stream[:header], stream[r.From.Bytes:]); !bytes.Equal(rest.Bytes(), want) {
 				t.Errorf("%s from %v: %d bytes, want %d", name, r.From, rest.Len(), len(want))
@@ -80,12 +81,12 @@ func TestSend_ResumesFromPosition(t *testing.T) {
 
 //test:full
 func TestSend_FingerprintSurvivesBalance(t *testing.T) {
-	p := newPool(t, "compress=zstd")
+	p := pooltest.NewPool(t, "compress=zstd")
 	first, second := history(t, p)
 	for _, r := range []btrfs.SendRequest{{Snapshot: first.UUID}, {Snapshot: second.UUID, Parent: first.UUID}} {
-		before, _ := send(t, p, r)
-		run(t, "btrfs", "balance", "start", "--full-balance", p.Path())
-		after, _ := send(t, p, r)
+		before, _ := pooltest.Send(t, p, r)
+		pooltest.Run(t, "btrfs", "balance", "start", "--full-balance", p.Path())
+		after, _ := pooltest.Send(t, p, r)
 		a, b := positionsOf(t, before), positionsOf(t, after)
 		if x, y := a[len(a)-1], b[len(b)-1]; x.Meta != y.Meta || x.Fingerprint != y.Fingerprint {
 			t.Errorf("at the end: %v before, %v after", x, y)
@@ -95,9 +96,9 @@ func TestSend_FingerprintSurvivesBalance(t *testing.T) {
 
 //test:full
 func TestSend_RejectsPositionFromOtherStream(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	first, second := history(t, p)
-	stream, _ := send(t, p, btrfs.SendRequest{Snapshot: first.UUID, Version: 1})
+	stream, _ := pooltest.Send(t, p, btrfs.SendRequest{Snapshot: first.UUID, Version: 1})
 	all := positionsOf(t, stream)
 	for what, r := range map[string]btrfs.SendRequest{
 		"another snapshot": {Snapshot: second.UUID, Version: 1, From: all[len(all)/2]},

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/internal/alias"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/internal/machine/rockstor"
 )
@@ -62,9 +63,9 @@ func usualPath(at string) string {
 
 // snapshotInfo describes the subvolume that has a [Snapshot.Path] in either form.
 func (p *Pool) snapshotInfo(at string) (Subvolume, error) {
-	info, err := infoBeneath(p.dir, at)
+	info, err := InfoBeneath(p.dir, at)
 	if alias.MayBeRenamed(err) {
-		return infoBeneath(p.dir, privatePath(at))
+		return InfoBeneath(p.dir, privatePath(at))
 	}
 	return info, err
 }
@@ -72,7 +73,7 @@ func (p *Pool) snapshotInfo(at string) (Subvolume, error) {
 // createLinkedSnapshot creates the read-only snapshot entry, and before it the link name. It returns EEXIST if either exists.
 func createLinkedSnapshot(dir *os.File, name, entry string, src *os.File) error {
 	if err := unix.Symlinkat(entry, int(dir.Fd()), name); err != nil {
-		return fail("create link", dir.Name()+"/"+name, err)
+		return sys.Fail("create link", dir.Name()+"/"+name, err)
 	}
 	if err := CreateSnapshot(dir, entry, src, true); err != nil {
 		return errors.Join(err, unix.Unlinkat(int(dir.Fd()), name, 0))
@@ -93,7 +94,7 @@ func (p *Pool) removeAlias(at string) error {
 // renamed. They keep their identity, and their paths keep resolving. It continues after errors. After an interruption,
 // another call renames the rest.
 func (p *Pool) RenameForRockstor(ctx context.Context) (renamed int, err error) {
-	defer wrapError("rename snapshots", p.path, &err)
+	defer sys.WrapError("rename snapshots", p.path, &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
 	var failed error
@@ -102,7 +103,7 @@ func (p *Pool) RenameForRockstor(ctx context.Context) (renamed int, err error) {
 			if _, isTime := parseSnapshotName(name); !isTime {
 				return nil
 			}
-			_, err := infoBeneath(dir, name)
+			_, err := InfoBeneath(dir, name)
 			if isNoDirectory(err) || errors.Is(err, ErrNotSubvolume) {
 				return nil
 			}
@@ -121,7 +122,7 @@ func (p *Pool) RenameForRockstor(ctx context.Context) (renamed int, err error) {
 
 // SnapshotBaseNames returns the base name of every btrfs snapshot in the file system, including those of other tools.
 func (p *Pool) SnapshotBaseNames(ctx context.Context) (names []string, err error) {
-	defer wrapError("list subvolumes of", p.path, &err)
+	defer sys.WrapError("list subvolumes of", p.path, &err)
 	f, err := readForest(ctx, p.dir)
 	for _, t := range f {
 		if t.linked && !t.ParentUUID.IsZero() {

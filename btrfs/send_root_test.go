@@ -23,51 +23,41 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 // history makes a share with two snapshots: some files, then a few changes.
 func history(t *testing.T, p *btrfs.Pool) (first, second btrfs.Snapshot) {
 	t.Helper()
-	share := newShare(t, p, "a")
+	share := pooltest.NewShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
 	random := rand.NewChaCha8([32]byte{1})
 	for i := range 300 {
-		must(t, os.MkdirAll(fmt.Sprintf("%s/%d", dir, i%7), 0o755))
+		pooltest.Must(t, os.MkdirAll(fmt.Sprintf("%s/%d", dir, i%7), 0o755))
 		data := make([]byte, i*997)
 		if i%2 == 0 {
 			_, _ = random.Read(data)
 		}
-		must(t, os.WriteFile(fmt.Sprintf("%s/%d/file-%d", dir, i%7, i), data, 0o640))
+		pooltest.Must(t, os.WriteFile(fmt.Sprintf("%s/%d/file-%d", dir, i%7, i), data, 0o640))
 	}
-	first = snapshot(t, p, share, "task")
+	first = pooltest.Snapshot(t, p, share, "task")
 	big := make([]byte, 3<<20)
 	_, _ = random.Read(big)
-	must(t, os.WriteFile(dir+"/1/big", big, 0o600))
-	must(t, os.Rename(dir+"/2", dir+"/two"))
-	must(t, os.RemoveAll(dir+"/3"))
-	must(t, os.Truncate(dir+"/4/file-4", 100))
+	pooltest.Must(t, os.WriteFile(dir+"/1/big", big, 0o600))
+	pooltest.Must(t, os.Rename(dir+"/2", dir+"/two"))
+	pooltest.Must(t, os.RemoveAll(dir+"/3"))
+	pooltest.Must(t, os.Truncate(dir+"/4/file-4", 100))
 	cloned, err := os.Create(dir + "/4/clone")
-	must(t, err)
-	must(t, btrfs.CloneRange(cloned, 0, openDir(t, dir+"/0/file-294"), 0, 0))
-	must(t, cloned.Close())
-	return first, snapshot(t, p, share, "task")
-}
-
-func send(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest) ([]byte, sendstream.Stats) {
-	t.Helper()
-	var b bytes.Buffer
-	stats, err := btrfstest.Send(t.Context(), p, &b, r)
-	must(t, err)
-	if stats.Bytes != int64(b.Len()) {
-		t.Errorf("statistics say %d bytes, sent %d", stats.Bytes, b.Len())
-	}
-	return b.Bytes(), stats
+	pooltest.Must(t, err)
+	pooltest.Must(t, btrfs.CloneRange(cloned, 0, pooltest.OpenDir(t, dir+"/0/file-294"), 0, 0))
+	pooltest.Must(t, cloned.Close())
+	return first, pooltest.Snapshot(t, p, share, "task")
 }
 
 //test:full
 func TestSend_MatchesBtrfsProgs(t *testing.T) {
 	for _, version := range []string{"1", "2"} {
-		p := newPool(t, "compress=zstd")
+		p := pooltest.NewPool(t, "compress=zstd")
 		first, second := history(t, p)
 		path := func(s btrfs.Snapshot) string { return filepath.Join(p.Path(), s.Path()) }
 		for name, c := range map[string]struct {
@@ -88,10 +78,10 @@ func TestSend_MatchesBtrfsProgs(t *testing.T) {
 					args = append(args, "--compressed-data")
 				}
 				want := filepath.Join(t.TempDir(), "stream")
-				run(t, "btrfs", append(args, "-f", want)...)
+				pooltest.Run(t, "btrfs", append(args, "-f", want)...)
 				stock, err := os.ReadFile(want)
-				must(t, err)
-				ours, _ := send(t, p, c.request)
+				pooltest.Must(t, err)
+				ours, _ := pooltest.Send(t, p, c.request)
 				if !bytes.Equal(ours, stock) {
 					t.Errorf("%d bytes differ from the %d of btrfs-progs", len(ours), len(stock))
 				}
@@ -101,9 +91,9 @@ func TestSend_MatchesBtrfsProgs(t *testing.T) {
 }
 
 func TestSend_InvalidRequest(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	snap := snapshot(t, p, share, "task")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	snap := pooltest.Snapshot(t, p, share, "task")
 	for name, c := range map[string]struct {
 		request btrfs.SendRequest
 		want    error
@@ -118,7 +108,7 @@ func TestSend_InvalidRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var b bytes.Buffer
 			_, err := btrfstest.Send(t.Context(), p, &b, c.request)
-			wantError(t, err, c.want)
+			pooltest.WantError(t, err, c.want)
 			if b.Len() > 0 {
 				t.Errorf("%d bytes were written", b.Len())
 			}
@@ -127,7 +117,7 @@ func TestSend_InvalidRequest(t *testing.T) {
 }
 
 func TestSend_CancelDoesNotLeak(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	_, second := history(t, p)
 	var files, threads int
 	errStop := errors.New("stop")
@@ -146,7 +136,7 @@ func TestSend_CancelDoesNotLeak(t *testing.T) {
 			return len(b), nil
 		})
 		_, err := btrfstest.Send(ctx, p, w, btrfs.SendRequest{Snapshot: second.UUID})
-		wantError(t, err, errStop)
+		pooltest.WantError(t, err, errStop)
 		if writes > 50 { // a complete send takes about 200
 			t.Errorf("the send continued for %d writes", writes-1)
 		}
@@ -161,35 +151,35 @@ func TestSend_CancelDoesNotLeak(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	must(t, p.ReleaseSnapshot(t.Context(), second, "task"))
+	pooltest.Must(t, p.ReleaseSnapshot(t.Context(), second, "task"))
 }
 
 func TestSend_WriterError(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	_, second := history(t, p)
 	full := errors.New("full")
 	w := writerFunc(func([]byte) (int, error) { return 0, full })
 	_, err := btrfstest.Send(t.Context(), p, w, btrfs.SendRequest{Snapshot: second.UUID})
-	wantError(t, err, full)
+	pooltest.WantError(t, err, full)
 }
 
 func TestSend_BlocksSnapshotDeletion(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	_, second := history(t, p)
 	w := writerFunc(func(b []byte) (int, error) {
-		wantError(t, p.ReleaseSnapshot(t.Context(), second, "task"), unix.EPERM)
+		pooltest.WantError(t, p.ReleaseSnapshot(t.Context(), second, "task"), unix.EPERM)
 		return 0, io.ErrClosedPipe
 	})
 	_, err := btrfstest.Send(t.Context(), p, w, btrfs.SendRequest{Snapshot: second.UUID})
-	wantError(t, err, io.ErrClosedPipe)
-	must(t, p.ReleaseSnapshot(t.Context(), second, "task"))
+	pooltest.WantError(t, err, io.ErrClosedPipe)
+	pooltest.Must(t, p.ReleaseSnapshot(t.Context(), second, "task"))
 }
 
 //test:full
 func TestSend_BlocksSignals(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	request, _ := aheadIncrement(t, p) // exceeds the pipe buffer, so SEND blocks midway
-	quiet, _ := send(t, p, request)
+	quiet, _ := pooltest.Send(t, p, request)
 	disturbed, signals := sha256.New(), 0
 	w := writerFunc(func(b []byte) (int, error) {
 		deadline := time.Now().Add(10 * time.Second)
@@ -201,7 +191,7 @@ func TestSend_BlocksSignals(t *testing.T) {
 		return disturbed.Write(b)
 	})
 	_, err := btrfstest.Send(t.Context(), p, w, request)
-	must(t, err)
+	pooltest.Must(t, err)
 	if want := sha256.Sum256(quiet); !bytes.Equal(want[:], disturbed.Sum(nil)) {
 		t.Errorf("the stream changed under %d signals", signals)
 	}
@@ -220,7 +210,7 @@ func signalThread(t *testing.T, tid, n int) int {
 		if errors.Is(err, unix.ESRCH) {
 			return i
 		}
-		must(t, err)
+		pooltest.Must(t, err)
 		time.Sleep(200 * time.Microsecond)
 	}
 	return n
@@ -230,7 +220,7 @@ func signalThread(t *testing.T, tid, n int) int {
 func sendingThreads(t *testing.T) []int {
 	t.Helper()
 	files, err := filepath.Glob("/proc/self/task/*/syscall")
-	must(t, err)
+	pooltest.Must(t, err)
 	var tids []int
 	for _, f := range files {
 		text, err := os.ReadFile(f)
@@ -239,7 +229,7 @@ func sendingThreads(t *testing.T) []int {
 		}
 		var tid int
 		_, err = fmt.Sscanf(f, "/proc/self/task/%d/syscall", &tid)
-		must(t, err)
+		pooltest.Must(t, err)
 		tids = append(tids, tid)
 	}
 	return tids
@@ -248,7 +238,7 @@ func sendingThreads(t *testing.T) []int {
 func count(t *testing.T, dir string) int {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
-	must(t, err)
+	pooltest.Must(t, err)
 	return len(entries)
 }
 
@@ -264,7 +254,7 @@ func TestSend_DetectsStopAndContinue(t *testing.T) {
 		sendSlowly(t, args)
 		return
 	}
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	first, second := history(t, p)
 	verdict := stopAndContinue(t, variable+"="+p.Path()+"|"+second.UUID.String()+"|"+first.UUID.String())
 	if !strings.Contains(verdict, "invalid=true") {
@@ -279,9 +269,9 @@ func sendSlowly(t *testing.T, args string) {
 	parts := strings.Split(args, "|")
 	path := parts[0]
 	uuid, err := btrfs.ParseUUID(parts[1])
-	must(t, err)
+	pooltest.Must(t, err)
 	parent, err := btrfs.ParseUUID(parts[2])
-	must(t, err)
+	pooltest.Must(t, err)
 	begun, sum := false, sha256.New()
 	w := writerFunc(func(b []byte) (int, error) {
 		if !begun {
@@ -291,7 +281,7 @@ func sendSlowly(t *testing.T, args string) {
 		}
 		return sum.Write(b)
 	})
-	_, err = btrfstest.Send(t.Context(), openPool(t, path), w, btrfs.SendRequest{Snapshot: uuid, Parent: parent})
+	_, err = btrfstest.Send(t.Context(), pooltest.OpenPool(t, path), w, btrfs.SendRequest{Snapshot: uuid, Parent: parent})
 	_, _ = fmt.Fprintf(os.Stderr, "%x invalid=%v %v\n", sum.Sum(nil), errors.Is(err, sendstream.ErrInvalid), err)
 }
 
@@ -302,23 +292,23 @@ func stopAndContinue(t *testing.T, env string) string {
 	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 	child.Env = append(os.Environ(), env)
 	stdin, err := child.StdinPipe()
-	must(t, err)
+	pooltest.Must(t, err)
 	stderr, err := child.StderrPipe()
-	must(t, err)
-	must(t, child.Start())
+	pooltest.Must(t, err)
+	pooltest.Must(t, child.Start())
 	output := bufio.NewReader(stderr)
 	line, err := output.ReadString('\n')
 	if err != nil || line != "begun\n" {
 		t.Errorf("child output is %q (%v)", line, err)
 	}
-	must(t, child.Process.Signal(unix.SIGSTOP))
-	must(t, unix.Waitid(unix.P_PID, child.Process.Pid, new(unix.Siginfo), unix.WSTOPPED, nil))
-	must(t, child.Process.Signal(unix.SIGCONT))
+	pooltest.Must(t, child.Process.Signal(unix.SIGSTOP))
+	pooltest.Must(t, unix.Waitid(unix.P_PID, child.Process.Pid, new(unix.Siginfo), unix.WSTOPPED, nil))
+	pooltest.Must(t, child.Process.Signal(unix.SIGCONT))
 	time.Sleep(100 * time.Millisecond)
 	_, err = stdin.Write([]byte{0})
-	must(t, err)
+	pooltest.Must(t, err)
 	rest, err := io.ReadAll(output)
-	must(t, err)
+	pooltest.Must(t, err)
 	_ = child.Wait()
 	return string(rest)
 }

@@ -9,11 +9,13 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Share is a subvolume that can be replicated. It is under the pool's path unless Elsewhere is set.
@@ -41,7 +43,7 @@ type Share struct {
 // omits .btrmesh, the subvolume that contains the path, and the snapshots of other
 // tools, unless one is in use as a share. With an error, it returns the shares that could be read.
 func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
-	defer wrapError("list shares", p.path, &err)
+	defer sys.WrapError("list shares", p.path, &err)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -69,7 +71,7 @@ func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
 // readShares reads the shares from disk. mounted has the mount points by subvolume
 // ID, and gains an empty one for the default subvolume.
 func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Share, error) {
-	base, err := locationOf(p.dir)
+	base, err := fstree.LocationOf(p.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -84,9 +86,9 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 	if _, ok := mounted[byDefault]; !ok {
 		mounted[byDefault] = ""
 	}
-	shareOrNested := func(t *tree) bool { return !t.ReadOnly || t.ParentID != base.tree }
-	paths, pathErr := f.selectBelow(base, findDir(p.dir), shareOrNested)
-	used, usedErr := referenced(p.dir, key{}, key{offset: lastFreeID})
+	shareOrNested := func(t *tree) bool { return !t.ReadOnly || t.ParentID != base.Tree }
+	paths, pathErr := f.selectBelow(base, fstree.FindDir(p.dir), shareOrNested)
+	used, usedErr := referenced(p.dir, fstree.Key{}, fstree.Key{Offset: fstree.LastFreeID})
 	shares := sharesOf(f, paths, used)
 	for i, s := range shares {
 		shares[i].Path = path.Join(p.path, s.Name)
@@ -135,7 +137,7 @@ func under(sorted []string, dir string) []string {
 	var found []string
 	at, _ := slices.BinarySearch(sorted, dir+"/")
 	for _, p := range sorted[at:] {
-		rel, ok := cutDir(p, dir)
+		rel, ok := sys.CutDir(p, dir)
 		if !ok {
 			break
 		}
@@ -154,7 +156,7 @@ func isPrivate(name string) bool {
 func (p *Pool) Share(ctx context.Context, name string) (Share, error) {
 	s, err := p.share(ctx, name)
 	if err != nil {
-		return Share{}, fail("open share", p.path+"/"+name, err)
+		return Share{}, sys.Fail("open share", p.path+"/"+name, err)
 	}
 	return s, nil
 }
@@ -168,13 +170,13 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 		return Share{}, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if err := p.checkSameFS(dir); err != nil {
+	if err := p.CheckSameFS(dir); err != nil {
 		return Share{}, err
 	}
-	if err := checkSubvolume(dir); err != nil {
+	if err := CheckSubvolume(dir); err != nil {
 		return Share{}, err
 	}
-	at, err := lookupDir(dir, inode{number: rootInode}) // unlike Info, this reads no tree
+	at, err := fstree.LookupDir(dir, fstree.InodeID{Number: fstree.RootInode}) // unlike Info, this reads no tree
 	if err != nil {
 		return Share{}, err
 	}
@@ -182,7 +184,7 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 	if err != nil {
 		return Share{}, err
 	}
-	s, err := p.index.described.get(version, at.tree, func() (Share, error) { return p.describe(ctx, dir) })
+	s, err := p.index.described.get(version, at.Tree, func() (Share, error) { return p.ShareAt(ctx, dir) })
 	s.Nested = slices.Clone(s.Nested)
 	if err != nil || !s.Elsewhere {
 		return s, err
@@ -192,13 +194,13 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 	return s, err
 }
 
-// describe reads the share whose top directory is dir. Path is valid only if it is not Elsewhere.
-func (p *Pool) describe(ctx context.Context, dir *os.File) (Share, error) {
+// ShareAt reads the share whose top directory is dir. Path is valid only if it is not Elsewhere.
+func (p *Pool) ShareAt(ctx context.Context, dir *os.File) (Share, error) {
 	info, err := Info(dir)
 	if err != nil {
 		return Share{}, errors.Unwrap(err)
 	}
-	used, err := referenced(p.dir, key{offset: info.ID}, key{offset: info.ID})
+	used, err := referenced(p.dir, fstree.Key{Offset: info.ID}, fstree.Key{Offset: info.ID})
 	if err != nil {
 		return Share{}, err
 	}
@@ -208,14 +210,14 @@ func (p *Pool) describe(ctx context.Context, dir *os.File) (Share, error) {
 	}
 	name, elsewhere, err := p.nameOf(f, info.ID)
 	if err == nil {
-		err = checkShareName(name)
+		err = CheckShareName(name)
 	}
 	if err != nil {
 		return Share{}, err
 	}
 	s := shareOf(info, name, used)
 	s.Path, s.Elsewhere = path.Join(p.path, name), elsewhere
-	s.Nested, err = nested(ctx, p.dir, location{tree: info.ID})
+	s.Nested, err = nested(ctx, p.dir, fstree.Location{Tree: info.ID})
 	return s, err
 }
 
@@ -223,17 +225,17 @@ func (p *Pool) describe(ctx context.Context, dir *os.File) (Share, error) {
 // share need not exist. Place returns fs.ErrNotExist if the parent is missing and fs.ErrInvalid if
 // name is not a valid share name.
 func (p *Pool) Place(name string) (dir *os.File, entry string, err error) {
-	if err = checkShareName(name); err == nil {
-		dir, err = openBeneath(p.dir, path.Dir(name), unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	if err = CheckShareName(name); err == nil {
+		dir, err = sys.OpenBeneath(p.dir, path.Dir(name), unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	}
-	return dir, path.Base(name), fail("open parent directory of share", p.path+"/"+name, err)
+	return dir, path.Base(name), sys.Fail("open parent directory of share", p.path+"/"+name, err)
 }
 
-func checkShareName(name string) error {
+func CheckShareName(name string) error {
 	switch {
 	case name == "" || name == ".":
 		return fmt.Errorf("the top of a pool cannot be a share: %w", fs.ErrInvalid)
-	case !isCleanRelative(name):
+	case !sys.IsCleanRelative(name):
 		return fmt.Errorf("the name is not a clean path below the pool: %w", fs.ErrInvalid)
 	case isPrivate(name):
 		return fmt.Errorf("a path in %s cannot be a share: %w", DirName, fs.ErrInvalid)
@@ -241,26 +243,21 @@ func checkShareName(name string) error {
 	return nil
 }
 
-// isCleanRelative reports whether name is a clean path that cannot escape its directory.
-func isCleanRelative(name string) bool {
-	return path.Clean(name) == name && filepath.IsLocal(name) && !strings.Contains(name, "\x00")
-}
-
 // nested returns the sorted paths of the subvolumes at any depth in at.tree, prefixed with at.path.
 // It omits the snapshots of other tools.
-func nested(ctx context.Context, fs *os.File, at location) ([]string, error) {
-	inside, err := children(ctx, fs, at, findDir(fs))
+func nested(ctx context.Context, fs *os.File, at fstree.Location) ([]string, error) {
+	inside, err := children(ctx, fs, at, fstree.FindDir(fs))
 	var paths []string
 	for _, child := range inside {
-		if inSnapshotStore(child.path) {
+		if inSnapshotStore(child.Path) {
 			continue
 		}
-		f, err := readEnclosing(fs, child.tree)
+		f, err := readEnclosing(fs, child.Tree)
 		if err != nil {
 			return nil, err
 		}
-		if !isReadOnlyCopy(f.at(child.tree).Subvolume) {
-			paths = append(paths, child.path)
+		if !isReadOnlyCopy(f.at(child.Tree).Subvolume) {
+			paths = append(paths, child.Path)
 		}
 		deeper, err := nested(ctx, fs, child)
 		if err != nil {
@@ -273,9 +270,9 @@ func nested(ctx context.Context, fs *os.File, at location) ([]string, error) {
 }
 
 // children returns the subvolumes directly inside at.tree, with paths prefixed with at.path.
-func children(ctx context.Context, fs *os.File, at location, find dirPath) ([]location, error) {
-	var found []location
-	for it, err := range search(fs, treeRoots, key{at.tree, typeRootRef, 0}, key{at.tree, typeRootRef, ^uint64(0)}) {
+func children(ctx context.Context, fs *os.File, at fstree.Location, find fstree.DirPath) ([]fstree.Location, error) {
+	var found []fstree.Location
+	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: at.Tree, Kind: fstree.TypeRootRef, Offset: 0}, fstree.Key{Id: at.Tree, Kind: fstree.TypeRootRef, Offset: ^uint64(0)}) {
 		if err != nil {
 			return nil, err
 		}
@@ -283,15 +280,15 @@ func children(ctx context.Context, fs *os.File, at location, find dirPath) ([]lo
 			return nil, context.Cause(ctx)
 		}
 		var t tree
-		t.readRootRef(at.tree, it.data)
-		dir, err := find(inode{at.tree, t.dir})
+		t.readRootRef(at.Tree, it.Data)
+		dir, err := find(fstree.InodeID{Tree: at.Tree, Number: t.dir})
 		if errors.Is(err, unix.ENOENT) || !t.linked {
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, location{it.offset, path.Join(at.path, dir, t.name)})
+		found = append(found, fstree.Location{Tree: it.Offset, Path: path.Join(at.Path, dir, t.name)})
 	}
 	return found, nil
 }
@@ -299,15 +296,15 @@ func children(ctx context.Context, fs *os.File, at location, find dirPath) ([]lo
 // Referenced returns the referenced bytes of each subvolume's quota group, by subvolume ID. The map
 // is empty if quotas are disabled.
 func (p *Pool) Referenced() (map[uint64]int64, error) {
-	used, err := referenced(p.dir, key{}, key{offset: lastFreeID})
-	return used, fail("read quota groups", p.path, err)
+	used, err := referenced(p.dir, fstree.Key{}, fstree.Key{Offset: fstree.LastFreeID})
+	return used, sys.Fail("read quota groups", p.path, err)
 }
 
 // referenced is like [Pool.Referenced] for the quota groups in a key range.
-func referenced(fs *os.File, first, last key) (map[uint64]int64, error) {
-	first.kind, last.kind = typeQgroupInfo, typeQgroupInfo
+func referenced(fs *os.File, first, last fstree.Key) (map[uint64]int64, error) {
+	first.Kind, last.Kind = fstree.TypeQgroupInfo, fstree.TypeQgroupInfo
 	used := make(map[uint64]int64)
-	for it, err := range search(fs, treeQuota, first, last) {
+	for it, err := range fstree.Search(fs, fstree.TreeQuota, first, last) {
 		if errors.Is(err, unix.ENOENT) {
 			return nil, nil
 		}
@@ -315,8 +312,8 @@ func referenced(fs *os.File, first, last key) (map[uint64]int64, error) {
 			return nil, err
 		}
 		// struct btrfs_qgroup_info_item: generation, rfer, …
-		if it.kind == typeQgroupInfo && len(it.data) >= 16 {
-			used[it.offset] = int64(binary.LittleEndian.Uint64(it.data[8:]))
+		if it.Kind == fstree.TypeQgroupInfo && len(it.Data) >= 16 {
+			used[it.Offset] = int64(binary.LittleEndian.Uint64(it.Data[8:]))
 		}
 	}
 	return used, nil

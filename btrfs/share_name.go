@@ -10,6 +10,9 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // A pool may be a mounted subvolume, as "/" often is. Other subvolumes of the file system are then
@@ -21,16 +24,16 @@ import (
 func (p *Pool) find(name string) (*os.File, error) {
 	if path.IsAbs(name) {
 		dir, err := os.OpenFile(name, os.O_RDONLY|unix.O_DIRECTORY, 0)
-		return dir, errnoOf(err)
+		return dir, sys.ErrnoOf(err)
 	}
-	if err := checkShareName(name); err != nil {
+	if err := CheckShareName(name); err != nil {
 		return nil, err
 	}
 	dir, err := openSubvolume(p.dir, name)
 	if !errors.Is(err, unix.ENOENT) && !errors.Is(err, ErrNotSubvolume) {
 		return dir, err
 	}
-	top, topErr := OpenByID(p.dir, treeTop)
+	top, topErr := OpenByID(p.dir, fstree.TreeTop)
 	if topErr != nil {
 		return nil, topErr
 	}
@@ -42,18 +45,18 @@ func (p *Pool) find(name string) (*os.File, error) {
 }
 
 func openSubvolume(in *os.File, name string) (*os.File, error) {
-	dir, err := openBeneath(in, name, unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	dir, err := sys.OpenBeneath(in, name, unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSubvolume(dir); err != nil {
+	if err := CheckSubvolume(dir); err != nil {
 		return nil, errors.Join(err, dir.Close())
 	}
 	return dir, nil
 }
 
-// checkSameFS verifies that dir is on the pool's file system, and not on a clone of it.
-func (p *Pool) checkSameFS(dir *os.File) error {
+// CheckSameFS verifies that dir is on the pool's file system, and not on a clone of it.
+func (p *Pool) CheckSameFS(dir *os.File) error {
 	var info fsInfo
 	err := checkBtrfs(dir)
 	if err == nil {
@@ -68,15 +71,15 @@ func (p *Pool) checkSameFS(dir *os.File) error {
 // nameOf returns the path of a subvolume relative to the pool's path. For a subvolume outside that
 // path, elsewhere is true and name is relative to the top level of the file system.
 func (p *Pool) nameOf(f forest, id uint64) (name string, elsewhere bool, err error) {
-	base, err := locationOf(p.dir)
+	base, err := fstree.LocationOf(p.dir)
 	if err != nil {
 		return "", false, err
 	}
-	if id == base.tree {
+	if id == base.Tree {
 		return "", false, fmt.Errorf("the subvolume is the pool itself, where btrmesh stores its own files; "+
-			"mount the top level (subvolid=%d) elsewhere and use that as the pool: %w", treeTop, fs.ErrInvalid)
+			"mount the top level (subvolid=%d) elsewhere and use that as the pool: %w", fstree.TreeTop, fs.ErrInvalid)
 	}
-	name, elsewhere, err = f.nameOf(base, id, findDir(p.dir))
+	name, elsewhere, err = f.nameOf(base, id, fstree.FindDir(p.dir))
 	if err == nil && elsewhere {
 		err = p.checkFree(name, id)
 	}
@@ -116,7 +119,7 @@ func (p *Pool) sharesElsewhere(
 	var shares []Share
 	var errs []error
 	for id, at := range mounted {
-		if _, ok := known[id]; ok || id == treeTop || f[id] == nil || f[id].ReadOnly {
+		if _, ok := known[id]; ok || id == fstree.TreeTop || f[id] == nil || f[id].ReadOnly {
 			continue
 		}
 		name, _, err := p.nameOf(f, id)
@@ -126,7 +129,7 @@ func (p *Pool) sharesElsewhere(
 		s := shareOf(f[id].Subvolume, name, used)
 		s.Path, s.Elsewhere, s.Mounted = at, true, true
 		if err == nil {
-			s.Nested, err = nested(ctx, p.dir, location{tree: id})
+			s.Nested, err = nested(ctx, p.dir, fstree.Location{Tree: id})
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -145,9 +148,9 @@ func (p *Pool) mountedAt(path string) (uint64, bool) {
 		return 0, false
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if p.checkSameFS(dir) != nil || checkSubvolume(dir) != nil {
+	if p.CheckSameFS(dir) != nil || CheckSubvolume(dir) != nil {
 		return 0, false
 	}
-	at, err := lookupDir(dir, inode{number: rootInode}) // unlike Info, this reads no tree
-	return at.tree, err == nil
+	at, err := fstree.LookupDir(dir, fstree.InodeID{Number: fstree.RootInode}) // unlike Info, this reads no tree
+	return at.Tree, err == nil
 }

@@ -7,13 +7,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/machine/rockstor"
 )
 
 // markRockstorReplicas sets Share.RockstorReplica. The name alone does not decide, because Rockstor cannot rename a
 // share that the owner keeps after the replication has ended.
 func (p *Pool) markRockstorReplicas(f forest, shares []Share) error {
-	find := memoizeDirPath(findDir(p.dir))
+	find := memoizeDirPath(fstree.FindDir(p.dir))
 	for i, s := range shares {
 		name := path.Base(s.Name)
 		if !rockstor.IsReplicaName(name) {
@@ -29,12 +31,12 @@ func (p *Pool) markRockstorReplicas(f forest, shares []Share) error {
 }
 
 // hasReplicationSnapshot reports whether Rockstor's replication has a snapshot for a share, complete or not.
-func (f forest) hasReplicationSnapshot(share string, find dirPath) (bool, error) {
+func (f forest) hasReplicationSnapshot(share string, find fstree.DirPath) (bool, error) {
 	for _, t := range f {
 		if !rockstor.IsReplicationSnapshot(t.name) {
 			continue
 		}
-		dir, err := find(inode{t.ParentID, t.dir})
+		dir, err := find(fstree.InodeID{Tree: t.ParentID, Number: t.dir})
 		if err != nil && !errors.Is(err, unix.ENOENT) {
 			return false, err
 		}
@@ -47,12 +49,12 @@ func (f forest) hasReplicationSnapshot(share string, find dirPath) (bool, error)
 
 // isEmptyOrGone reports whether s is known to have no files. It updates no access time.
 func (p *Pool) isEmptyOrGone(s Share) bool {
-	root, err := p.openKnown(s.ID, s.UUID)
+	root, err := p.OpenKnown(s.ID, s.UUID)
 	if err != nil {
 		return errors.Is(err, ErrNotSubvolume)
 	}
 	defer root.Close() //nolint:errcheck // opened for reading
-	dir, err := openBeneath(root, ".", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
+	dir, err := sys.OpenBeneath(root, ".", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
 	if err != nil {
 		return false
 	}

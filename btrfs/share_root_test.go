@@ -14,20 +14,21 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestShares_ListsWritableSubvolumes(t *testing.T) {
-	p := newPool(t, "")
-	photos := newShare(t, p, "photos")
-	newShare(t, p, "photos/2025")
-	newShare(t, p, "photos/deep/in/2024")
-	newShare(t, p, "photos/2025/raw")
-	newShare(t, p, "home/ann")
-	newShare(t, p, "photos-old")
-	must(t, btrfs.CreateSnapshot(openDir(t, p.Path()), "frozen", openDir(t, filepath.Join(p.Path(), "photos")), true))
-	snapshot(t, p, photos, "task")
+	p := pooltest.NewPool(t, "")
+	photos := pooltest.NewShare(t, p, "photos")
+	pooltest.NewShare(t, p, "photos/2025")
+	pooltest.NewShare(t, p, "photos/deep/in/2024")
+	pooltest.NewShare(t, p, "photos/2025/raw")
+	pooltest.NewShare(t, p, "home/ann")
+	pooltest.NewShare(t, p, "photos-old")
+	pooltest.Must(t, btrfs.CreateSnapshot(pooltest.OpenDir(t, p.Path()), "frozen", pooltest.OpenDir(t, filepath.Join(p.Path(), "photos")), true))
+	pooltest.Snapshot(t, p, photos, "task")
 	shares, err := p.Shares(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	nested := make(map[string][]string)
 	var names []string
 	for _, s := range shares {
@@ -48,17 +49,17 @@ func TestShares_ListsWritableSubvolumes(t *testing.T) {
 }
 
 func TestShare_MatchesListing(t *testing.T) {
-	p := newPool(t, "")
-	newShare(t, p, "a")
-	newShare(t, p, "a/dir/b")
-	newShare(t, p, "a/dir/b/c")
-	run(t, "btrfs", "quota", "enable", p.Path())
-	run(t, "btrfs", "quota", "rescan", "-w", p.Path())
+	p := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, p, "a")
+	pooltest.NewShare(t, p, "a/dir/b")
+	pooltest.NewShare(t, p, "a/dir/b/c")
+	pooltest.Run(t, "btrfs", "quota", "enable", p.Path())
+	pooltest.Run(t, "btrfs", "quota", "rescan", "-w", p.Path())
 	list, err := p.Shares(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	for _, want := range list {
 		got, err := p.Share(t.Context(), want.Name)
-		must(t, err)
+		pooltest.Must(t, err)
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("share (-in list +alone):\n%s", diff)
 		}
@@ -69,14 +70,14 @@ func TestShare_MatchesListing(t *testing.T) {
 }
 
 func TestShare_ReferencedBytes(t *testing.T) {
-	p := newPool(t, "")
-	newShare(t, p, "a")
-	run(t, "btrfs", "quota", "enable", p.Path())
-	must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), make([]byte, 5<<20), 0o600))
-	must(t, p.SyncFS())
-	run(t, "btrfs", "quota", "rescan", "-w", p.Path())
+	p := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, p, "a")
+	pooltest.Run(t, "btrfs", "quota", "enable", p.Path())
+	pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), make([]byte, 5<<20), 0o600))
+	pooltest.Must(t, p.SyncFS())
+	pooltest.Run(t, "btrfs", "quota", "rescan", "-w", p.Path())
 	s, err := p.Share(t.Context(), "a")
-	must(t, err)
+	pooltest.Must(t, err)
 	if s.Referenced < 5<<20 || s.Referenced > 6<<20 {
 		t.Errorf("5 MiB count as %d bytes", s.Referenced)
 	}
@@ -84,17 +85,17 @@ func TestShare_ReferencedBytes(t *testing.T) {
 
 // The pool is a mounted subvolume, and a sibling subvolume is mounted elsewhere.
 func TestShares_MountedElsewhere(t *testing.T) {
-	top := newPool(t, "")
-	newShare(t, top, "@")
-	newShare(t, top, "@/var/machines")
-	home := newShare(t, top, "@home")
-	newShare(t, top, "@home/ann")
-	newShare(t, top, "hidden")
-	at := bind(t, filepath.Join(top.Path(), "@home"))
+	top := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, top, "@")
+	pooltest.NewShare(t, top, "@/var/machines")
+	home := pooltest.NewShare(t, top, "@home")
+	pooltest.NewShare(t, top, "@home/ann")
+	pooltest.NewShare(t, top, "hidden")
+	at := pooltest.Bind(t, filepath.Join(top.Path(), "@home"))
 
-	p := openPool(t, bind(t, filepath.Join(top.Path(), "@")))
+	p := pooltest.OpenPool(t, pooltest.Bind(t, filepath.Join(top.Path(), "@")))
 	shares, err := p.Shares(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	var names []string
 	for _, s := range shares {
 		names = append(names, s.Name)
@@ -107,7 +108,7 @@ func TestShares_MountedElsewhere(t *testing.T) {
 	}
 	for _, name := range []string{"@home", at, filepath.Join(top.Path(), "@home")} {
 		got, err := p.Share(t.Context(), name)
-		must(t, err)
+		pooltest.Must(t, err)
 		got.Mounted = true // only Shares sets it
 		if diff := cmp.Diff(shares[0], got); diff != "" {
 			t.Errorf("%s (-in list +alone):\n%s", name, diff)
@@ -119,50 +120,50 @@ func TestShares_MountedElsewhere(t *testing.T) {
 	if _, err := p.Share(t.Context(), "hidden"); err != nil {
 		t.Errorf("unmounted share: %v", err)
 	}
-	snapshot(t, p, shares[0], "task")
+	pooltest.Snapshot(t, p, shares[0], "task")
 	for name, want := range map[string]error{
 		p.Path(): fs.ErrInvalid, t.TempDir(): fs.ErrNotExist, "none": fs.ErrNotExist, "@": fs.ErrInvalid,
 	} {
 		_, err := p.Share(t.Context(), name)
-		wantError(t, err, want)
+		pooltest.WantError(t, err, want)
 	}
 }
 
 func TestShare_NameConflict(t *testing.T) {
-	top := newPool(t, "")
-	newShare(t, top, "data")
-	inside, outside := newShare(t, top, "data/photos"), newShare(t, top, "photos")
-	at := bind(t, filepath.Join(top.Path(), "photos"))
-	p := openPool(t, bind(t, filepath.Join(top.Path(), "data")))
+	top := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, top, "data")
+	inside, outside := pooltest.NewShare(t, top, "data/photos"), pooltest.NewShare(t, top, "photos")
+	at := pooltest.Bind(t, filepath.Join(top.Path(), "photos"))
+	p := pooltest.OpenPool(t, pooltest.Bind(t, filepath.Join(top.Path(), "data")))
 	if got, err := p.Share(t.Context(), "photos"); err != nil || got.UUID != inside.UUID || got.Elsewhere {
 		t.Errorf("%+v (%v)", got, err)
 	}
 	_, err := p.Share(t.Context(), at)
-	wantError(t, err, fs.ErrInvalid)
+	pooltest.WantError(t, err, fs.ErrInvalid)
 	if all, err := p.Shares(t.Context()); err != nil || len(all) != 1 {
 		t.Errorf("shares are %+v (%v)", all, err)
 	}
-	must(t, os.Remove(filepath.Join(p.Path(), "photos")))
+	pooltest.Must(t, os.Remove(filepath.Join(p.Path(), "photos")))
 	if got, err := p.Share(t.Context(), at); err != nil || got.UUID != outside.UUID || !got.Elsewhere {
 		t.Errorf("without the conflict, share is %+v (%v)", got, err)
 	}
 }
 
 func TestShares_FollowsRename(t *testing.T) {
-	p := newPool(t, "")
-	newShare(t, p, "old/a")
-	must(t, os.Rename(filepath.Join(p.Path(), "old"), filepath.Join(p.Path(), "new")))
+	p := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, p, "old/a")
+	pooltest.Must(t, os.Rename(filepath.Join(p.Path(), "old"), filepath.Join(p.Path(), "new")))
 	shares, err := p.Shares(t.Context())
-	must(t, err)
+	pooltest.Must(t, err)
 	if len(shares) != 1 || shares[0].Name != "new/a" {
 		t.Errorf("shares are %+v", shares)
 	}
 }
 
 func TestShares_OmitsDeleted(t *testing.T) {
-	p := newPool(t, "")
-	s := newShare(t, p, "a")
-	must(t, btrfs.DeleteByID(openDir(t, p.Path()), s.ID))
+	p := pooltest.NewPool(t, "")
+	s := pooltest.NewShare(t, p, "a")
+	pooltest.Must(t, btrfs.DeleteByID(pooltest.OpenDir(t, p.Path()), s.ID))
 	shares, err := p.Shares(t.Context())
 	if err != nil || len(shares) != 0 {
 		t.Errorf("shares are %+v (%v)", shares, err)
@@ -170,12 +171,12 @@ func TestShares_OmitsDeleted(t *testing.T) {
 }
 
 func TestShare_RejectsNonShares(t *testing.T) {
-	p := newPool(t, "")
-	newShare(t, p, "real")
-	snapshot(t, p, newShare(t, p, "other"), "task")
-	must(t, os.Mkdir(filepath.Join(p.Path(), "plain"), 0o755))
+	p := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, p, "real")
+	pooltest.Snapshot(t, p, pooltest.NewShare(t, p, "other"), "task")
+	pooltest.Must(t, os.Mkdir(filepath.Join(p.Path(), "plain"), 0o755))
 	outside := btrfstest.Canary(t)
-	must(t, os.Symlink("real", filepath.Join(p.Path(), "link")))
+	pooltest.Must(t, os.Symlink("real", filepath.Join(p.Path(), "link")))
 	for name, want := range map[string]error{
 		"plain":     btrfs.ErrNotSubvolume,
 		"none":      fs.ErrNotExist,
@@ -188,21 +189,21 @@ func TestShare_RejectsNonShares(t *testing.T) {
 		"a/../real": fs.ErrInvalid,
 		"real/":     fs.ErrInvalid,
 		".btrmesh":  fs.ErrInvalid,
-		".btrmesh/send/task/" + taken.Format("20060102T150405Z"): fs.ErrInvalid,
+		".btrmesh/send/task/" + pooltest.Taken.Format("20060102T150405Z"): fs.ErrInvalid,
 	} {
 		_, err := p.Share(t.Context(), name)
 		if err == nil {
 			t.Errorf("%q was accepted as a share", name)
 		} else if want != nil {
-			wantError(t, err, want)
+			pooltest.WantError(t, err, want)
 		}
 	}
 }
 
 func TestShare_ReadOnly(t *testing.T) {
-	p := newPool(t, "")
-	newShare(t, p, "a")
-	must(t, btrfs.SetReadOnly(openDir(t, filepath.Join(p.Path(), "a")), true))
+	p := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, p, "a")
+	pooltest.Must(t, btrfs.SetReadOnly(pooltest.OpenDir(t, filepath.Join(p.Path(), "a")), true))
 	s, err := p.Share(t.Context(), "a")
 	if err != nil || !s.ReadOnly {
 		t.Errorf("share is %+v (%v)", s, err)
@@ -210,16 +211,16 @@ func TestShare_ReadOnly(t *testing.T) {
 }
 
 func TestWarnings_NestedSubvolumeAndSwapFile(t *testing.T) {
-	p := newPool(t, "")
-	s := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "")
+	s := pooltest.NewShare(t, p, "a")
 	warnings, err := p.Warnings(t.Context(), s)
 	if err != nil || len(warnings) != 0 {
 		t.Errorf("an empty share gives %q (%v)", warnings, err)
 	}
-	newShare(t, p, "a/inner")
+	pooltest.NewShare(t, p, "a/inner")
 	swap := newSwap(t, filepath.Join(p.Path(), "a/swap"))
 	warnings, err = p.Warnings(t.Context(), s)
-	must(t, err)
+	pooltest.Must(t, err)
 	for _, want := range []string{"nested subvolumes are not replicated", ": inner", swap} {
 		if !slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, want) }) {
 			t.Errorf("no warning has %q: %q", want, warnings)
@@ -230,11 +231,11 @@ func TestWarnings_NestedSubvolumeAndSwapFile(t *testing.T) {
 // newSwap makes a swap file and uses it until the test ends.
 func newSwap(t *testing.T, path string) string {
 	t.Helper()
-	must(t, os.WriteFile(path, nil, 0o600))
-	run(t, "chattr", "+C", path)
-	must(t, os.WriteFile(path, make([]byte, 1<<20), 0o600))
-	run(t, "mkswap", path)
-	run(t, "swapon", path)
-	t.Cleanup(func() { run(t, "swapoff", path) })
+	pooltest.Must(t, os.WriteFile(path, nil, 0o600))
+	pooltest.Run(t, "chattr", "+C", path)
+	pooltest.Must(t, os.WriteFile(path, make([]byte, 1<<20), 0o600))
+	pooltest.Run(t, "mkswap", path)
+	pooltest.Run(t, "swapon", path)
+	t.Cleanup(func() { pooltest.Run(t, "swapoff", path) })
 	return path
 }

@@ -6,12 +6,12 @@ func TestCheckShareName_StaysInPool(t *testing.T) {
 	for _, name := range []string{
 		"", ".", "..", "../a", "a/../b", "a/..", "/a", "a/", "a//b", "./a", "a\x00", ".btrmesh", ".btrmesh/send",
 	} {
-		if checkShareName(name) == nil {
+		if CheckShareName(name) == nil {
 			t.Errorf("%q was accepted", name)
 		}
 	}
 	for _, name := range []string{"a", "a/b", "..a", ".btrmesh2", "a/.btrmesh"} {
-		if err := checkShareName(name); err != nil {
+		if err := CheckShareName(name); err != nil {
 			t.Errorf("%q: %v", name, err)
 		}
 	}

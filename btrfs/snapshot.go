@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Snapshot is a source snapshot: a read-only snapshot of a share that is kept while at least one
@@ -91,10 +94,10 @@ func (p *Pool) Snapshot(ctx context.Context, share Share, task string, at time.T
 	return job.Snapshot, job.Err
 }
 
-func infoBeneath(dir *os.File, name string) (Subvolume, error) {
-	sub, err := openBeneath(dir, name, unix.O_RDONLY|unix.O_DIRECTORY, 0)
+func InfoBeneath(dir *os.File, name string) (Subvolume, error) {
+	sub, err := sys.OpenBeneath(dir, name, unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
-		return Subvolume{}, fail("open", dir.Name()+"/"+name, err)
+		return Subvolume{}, sys.Fail("open", dir.Name()+"/"+name, err)
 	}
 	defer sub.Close() //nolint:errcheck // opened for reading
 	return Info(sub)
@@ -110,7 +113,7 @@ func snapshotOf(s Subvolume, name string, at time.Time) Snapshot {
 // Snapshots lists the distinct source snapshots of all shares in the order in which they were taken,
 // whatever their times say, with the tasks that hold them. It ignores subvolumes that are writable or do not have a snapshot name.
 func (p *Pool) Snapshots(ctx context.Context) (all []Snapshot, err error) {
-	defer wrapError("list snapshots", p.path, &err)
+	defer sys.WrapError("list snapshots", p.path, &err)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -132,7 +135,7 @@ func (p *Pool) snapshotsAt(ctx context.Context, version Version) ([]Snapshot, er
 }
 
 func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, error) {
-	base, err := locationOf(p.dir)
+	base, err := fstree.LocationOf(p.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +143,7 @@ func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, 
 	if err != nil {
 		return nil, err
 	}
-	paths, err := f.selectBelow(base, findDir(p.dir), func(t *tree) bool {
+	paths, err := f.selectBelow(base, fstree.FindDir(p.dir), func(t *tree) bool {
 		name := usualName(t.name)
 		return len(name) == len(secondsLayout) || len(name) == len(millisLayout)
 	})
@@ -158,7 +161,7 @@ func snapshotsOf(f forest, paths map[uint64]string, holds holders) []Snapshot {
 	var snapshots []Snapshot
 	for id, onDisk := range paths {
 		full := usualPath(onDisk)
-		rel, ok := cutDir(full, snapshotsPath)
+		rel, ok := sys.CutDir(full, snapshotsPath)
 		if !ok {
 			continue
 		}

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path"
 	"slices"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Any change to a pool invalidates its listing of all snapshots, so that a round over n shares would read n
@@ -19,7 +21,7 @@ var errLargeSubset = errors.New("too many snapshots to read singly")
 
 // SnapshotsOf is like Snapshots for one share, but leaves Tasks empty.
 func (p *Pool) SnapshotsOf(ctx context.Context, share UUID) (list []Snapshot, err error) {
-	defer wrapError("list snapshots", p.path, &err)
+	defer sys.WrapError("list snapshots", p.path, &err)
 	version, err := p.Version()
 	if err != nil {
 		return nil, err
@@ -41,7 +43,7 @@ func (p *Pool) snapshotsOfAt(ctx context.Context, version Version, share UUID) (
 
 // SnapshotsHeldBy is like Snapshots for those that any of the tasks holds. Tasks lists no other holders.
 func (p *Pool) SnapshotsHeldBy(ctx context.Context, tasks ...string) (list []Snapshot, err error) {
-	defer wrapError("list snapshots", p.path, &err)
+	defer sys.WrapError("list snapshots", p.path, &err)
 	version, err := p.Version()
 	if err != nil {
 		return nil, err
@@ -115,7 +117,7 @@ func (p *Pool) subsetAt(ctx context.Context, version Version, find func() (holde
 		if err != nil { // it was just deleted, or is no subvolume; the whole listing does not depend on opening it
 			return p.snapshotsAt(ctx, version)
 		}
-		rel, _ := cutDir(at, snapshotsPath)
+		rel, _ := sys.CutDir(at, snapshotsPath)
 		if s, ok := snapshotAt(info, rel); ok {
 			s.Tasks = found.tasks(at)
 			list = append(list, s)
@@ -130,7 +132,7 @@ func (p *Pool) HasReceived(origins []UUID) (bool, error) {
 	for _, origin := range origins {
 		ids, err := FindReceived(p.dir, origin)
 		if err != nil || len(ids) > 0 {
-			return len(ids) > 0, fail("find received subvolumes", p.path, err)
+			return len(ids) > 0, sys.Fail("find received subvolumes", p.path, err)
 		}
 	}
 	return false, nil

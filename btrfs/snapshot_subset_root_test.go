@@ -11,19 +11,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestSnapshotSubsets_MatchWholeListing(t *testing.T) {
-	p := newPool(t, "")
-	photos, music := newShare(t, p, "photos"), newShare(t, p, "music")
+	p := pooltest.NewPool(t, "")
+	photos, music := pooltest.NewShare(t, p, "photos"), pooltest.NewShare(t, p, "music")
 	check := func(step string, wantHeld int) {
 		t.Helper()
 		ofShare, err := p.SnapshotsOf(t.Context(), photos.UUID) // before the whole listing is known
-		must(t, err)
+		pooltest.Must(t, err)
 		held, err := p.SnapshotsHeldBy(t.Context(), "t1", "t2")
-		must(t, err)
+		pooltest.Must(t, err)
 		all, err := p.Snapshots(t.Context())
-		must(t, err)
+		pooltest.Must(t, err)
 		if diff := cmp.Diff(btrfs.OfShare(all, photos.UUID), ofShare) + cmp.Diff(btrfs.OfTasks(all, "t1", "t2"), held); diff != "" {
 			t.Errorf("%s (-whole +subset):\n%s", step, diff)
 		}
@@ -32,16 +33,16 @@ func TestSnapshotSubsets_MatchWholeListing(t *testing.T) {
 		}
 	}
 	check("empty", 0)
-	first := snapshot(t, p, photos, "t1")
-	snapshot(t, p, music, "t2")
-	snapshot(t, p, music, "t3")
-	must(t, p.HoldSnapshot(t.Context(), first, "t3"))
+	first := pooltest.Snapshot(t, p, photos, "t1")
+	pooltest.Snapshot(t, p, music, "t2")
+	pooltest.Snapshot(t, p, music, "t3")
+	pooltest.Must(t, p.HoldSnapshot(t.Context(), first, "t3"))
 	time.Sleep(50 * time.Millisecond) // only then are the holds remembered
 	check("few", 2)
-	must(t, os.Remove(filepath.Join(p.Path(), btrfs.DirName, "send", "t1", first.Name)))
+	pooltest.Must(t, os.Remove(filepath.Join(p.Path(), btrfs.DirName, "send", "t1", first.Name)))
 	check("a hold removed by hand", 1)
 	for range 10 {
-		snapshot(t, p, photos, "t1")
+		pooltest.Snapshot(t, p, photos, "t1")
 	}
 	check("many", 11)
 }

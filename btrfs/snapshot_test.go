@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 func TestSnapshotNames_Order(t *testing.T) {
@@ -39,12 +41,12 @@ func TestParseSnapshotName_Invalid(t *testing.T) {
 
 func TestCheckName_RequiresSingleComponent(t *testing.T) {
 	for _, name := range []string{"", ".", "..", "a/b", "/", "a\x00", string(make([]byte, 256))} {
-		if checkName(name) == nil {
+		if sys.CheckName(name) == nil {
 			t.Errorf("%q was accepted", name)
 		}
 	}
 	for _, name := range []string{"a", "...", ".a", "a b", "\xff\n"} {
-		if err := checkName(name); err != nil {
+		if err := sys.CheckName(name); err != nil {
 			t.Errorf("%q: %v", name, err)
 		}
 	}

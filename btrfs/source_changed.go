@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // maxChangedInodes bounds the memory of a list of changes. Beyond it, visiting every inode costs little more.
@@ -20,17 +22,17 @@ func (s *inodeSource) Changed(ctx context.Context) (map[uint64]bool, error) {
 		return nil, nil
 	}
 	changed := map[uint64]bool{}
-	for it, err := range searchSince(s.now.root, s.now.id, since, key{id: rootInode}, key{id: lastFreeID}) {
+	for it, err := range fstree.SearchSince(s.now.Root, s.now.Id, since, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
 		if err != nil {
 			return nil, err
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if file := fileInodeOf(it); file.changed < since {
+		if file := fstree.FileInodeOf(it); file.Changed < since {
 			continue
 		}
-		if err := s.markWithAncestors(changed, it.id); err != nil {
+		if err := s.markWithAncestors(changed, it.Id); err != nil {
 			return nil, err
 		}
 		if len(changed) > maxChangedInodes {
@@ -59,12 +61,12 @@ func (s *inodeSource) markWithAncestors(set map[uint64]bool, number uint64) erro
 		return nil
 	}
 	set[number] = true
-	names, err := s.now.namesOf(number)
+	names, err := s.now.NamesOf(number)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if err := s.markWithAncestors(set, name.dir); err != nil {
+		if err := s.markWithAncestors(set, name.Dir); err != nil {
 			return err
 		}
 	}
@@ -74,19 +76,19 @@ func (s *inodeSource) markWithAncestors(set map[uint64]bool, number uint64) erro
 // markNestingDirs adds the directories that hold the share's nested subvolumes. A snapshot placed inside its own share
 // gets its entry after the share was copied, but in the same transaction, so no later stamp reveals that entry.
 func (s *inodeSource) markNestingDirs(set map[uint64]bool) error {
-	shares, err := FindUUID(s.now.root, s.nowInfo.ParentUUID)
+	shares, err := FindUUID(s.now.Root, s.nowInfo.ParentUUID)
 	if err != nil || len(shares) == 0 {
 		return err
 	}
-	for it, err := range search(s.now.root, treeRoots, key{shares[0], typeRootRef, 0}, key{shares[0], typeRootRef, math.MaxUint64}) {
+	for it, err := range fstree.Search(s.now.Root, fstree.TreeRoots, fstree.Key{Id: shares[0], Kind: fstree.TypeRootRef, Offset: 0}, fstree.Key{Id: shares[0], Kind: fstree.TypeRootRef, Offset: math.MaxUint64}) {
 		if err != nil {
 			return err
 		}
 		const dirIDSize = 8 // the first field of struct btrfs_root_ref
-		if len(it.data) < dirIDSize {
-			return errShortItem
+		if len(it.Data) < dirIDSize {
+			return fstree.ErrShortItem
 		}
-		if err := s.markWithAncestors(set, binary.LittleEndian.Uint64(it.data)); err != nil {
+		if err := s.markWithAncestors(set, binary.LittleEndian.Uint64(it.Data)); err != nil {
 			return err
 		}
 	}

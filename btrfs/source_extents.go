@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/snapshot/inodes"
 )
 
@@ -25,29 +26,24 @@ type dataPlace struct {
 	inline     string // the whole item of an inline extent
 }
 
-// isHole reports whether the extent reads as zeros without having been written.
-func (e fileExtent) isHole() bool {
-	return e.kind == extentPrealloc || e.kind == extentRegular && e.disk == 0
-}
-
-func placeOf(e fileExtent, it item) dataPlace {
+func placeOf(e fstree.FileExtent, it fstree.Item) dataPlace {
 	switch {
-	case e.kind == extentInline:
-		return dataPlace{inline: string(it.data)}
-	case e.isHole():
+	case e.Kind == fstree.ExtentInline:
+		return dataPlace{inline: string(it.Data)}
+	case e.IsHole():
 		return dataPlace{}
 	}
-	return dataPlace{disk: e.disk, shift: int64(e.decodedOffset) - int64(e.offset), generation: e.generation}
+	return dataPlace{disk: e.Disk, shift: int64(e.DecodedOffset) - int64(e.Offset), generation: e.Generation}
 }
 
 // mappings yields ranges that cover the first size bytes of a file without gaps. Iteration stops after an error.
-func (t fileTree) mappings(ctx context.Context, number uint64, size int64) iter.Seq2[mapping, error] {
+func mappings(ctx context.Context, t fstree.Tree, number uint64, size int64) iter.Seq2[mapping, error] {
 	return func(yield func(mapping, error) bool) {
 		var at int64
-		for it, err := range t.items(number, typeExtentData) {
-			e, ok := fileExtentOf(it)
+		for it, err := range t.Items(number, fstree.TypeExtentData) {
+			e, ok := fstree.FileExtentOf(it)
 			if err == nil && !ok {
-				err = errShortItem
+				err = fstree.ErrShortItem
 			}
 			if err == nil {
 				err = context.Cause(ctx)
@@ -56,8 +52,8 @@ func (t fileTree) mappings(ctx context.Context, number uint64, size int64) iter.
 				yield(mapping{}, err)
 				return
 			}
-			start := max(int64(e.offset), at)
-			end := int64(min(e.offset+e.length, uint64(size)))
+			start := max(int64(e.Offset), at)
+			end := int64(min(e.Offset+e.Length, uint64(size)))
 			if start >= end {
 				continue
 			}
@@ -82,7 +78,7 @@ func (s *inodeSource) Holes(ctx context.Context, file inodes.Inode) ([]inodes.Ra
 		return nil, nil
 	}
 	var holes []inodes.Range
-	for m, err := range s.now.mappings(ctx, file.Number, file.Size) {
+	for m, err := range mappings(ctx, s.now, file.Number, file.Size) {
 		if err != nil {
 			return nil, err
 		}
@@ -99,11 +95,11 @@ func (s *inodeSource) Holes(ctx context.Context, file inodes.Inode) ([]inodes.Ra
 
 // Differences compares the two extent maps and reads no data.
 func (s *inodeSource) Differences(ctx context.Context, file inodes.Inode, old uint64) ([]inodes.Range, error) {
-	nextOld, stop := iter.Pull2(s.old.mappings(ctx, old, file.Size))
+	nextOld, stop := iter.Pull2(mappings(ctx, s.old, old, file.Size))
 	defer stop()
 	var differences []inodes.Range
 	var was mapping
-	for now, err := range s.now.mappings(ctx, file.Number, file.Size) {
+	for now, err := range mappings(ctx, s.now, file.Number, file.Size) {
 		if err != nil {
 			return nil, err
 		}

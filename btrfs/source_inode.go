@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/snapshot/inodes"
 )
 
@@ -15,11 +16,11 @@ import (
 func (s *inodeSource) Inode(number uint64) (inodes.Inode, error) {
 	const batch = 16 // items; the entries of a directory lie in the range too, and are not needed
 	var file inodes.Inode
-	for it, err := range searchInBatches(s.now.root, s.now.id, 0, key{number, typeInodeItem, 0}, key{number, typeExtentData, 0}, batch) {
+	for it, err := range fstree.SearchInBatches(s.now.Root, s.now.Id, 0, fstree.Key{Id: number, Kind: fstree.TypeInodeItem, Offset: 0}, fstree.Key{Id: number, Kind: fstree.TypeExtentData, Offset: 0}, batch) {
 		if err != nil {
 			return inodes.Inode{}, err
 		}
-		if it.kind > typeXattr && file.Mode&unix.S_IFMT == unix.S_IFDIR {
+		if it.Kind > fstree.TypeXattr && file.Mode&unix.S_IFMT == unix.S_IFDIR {
 			break
 		}
 		if err := addItem(&file, it); err != nil {
@@ -27,60 +28,60 @@ func (s *inodeSource) Inode(number uint64) (inodes.Inode, error) {
 		}
 	}
 	if file.Number == 0 {
-		return inodes.Inode{}, fmt.Errorf("read inode %d of subvolume %d: %w", number, s.now.id, unix.ENOENT)
+		return inodes.Inode{}, fmt.Errorf("read inode %d of subvolume %d: %w", number, s.now.Id, unix.ENOENT)
 	}
 	slices.SortFunc(file.Xattrs, func(a, b inodes.Xattr) int { return strings.Compare(a.Name, b.Name) })
 	return file, nil
 }
 
 // addItem adds what an item says to the description of its inode. The items must come in the order of their keys.
-func addItem(file *inodes.Inode, it item) error {
-	switch it.kind {
-	case typeInodeItem:
-		*file = describeInode(fullInodeOf(it))
-	case typeXattr:
-		xattrs, err := namedItems(it.data)
+func addItem(file *inodes.Inode, it fstree.Item) error {
+	switch it.Kind {
+	case fstree.TypeInodeItem:
+		*file = describeInode(fstree.FullInodeOf(it))
+	case fstree.TypeXattr:
+		xattrs, err := fstree.NamedItems(it.Data)
 		if err != nil {
 			return err
 		}
 		for _, x := range xattrs {
-			file.Xattrs = append(file.Xattrs, inodes.Xattr{Name: x.name, Value: x.value})
+			file.Xattrs = append(file.Xattrs, inodes.Xattr{Name: x.Name, Value: x.Value})
 		}
-	case typeExtentData:
+	case fstree.TypeExtentData:
 		return addFirstExtent(file, it)
 	}
 	return nil
 }
 
-func describeInode(found fullInode) inodes.Inode {
+func describeInode(found fstree.FullInode) inodes.Inode {
 	const noCOW InodeFlags = 1 << 1 // BTRFS_INODE_NODATACOW
 	file := inodes.Inode{
-		Number: found.number, Generation: found.created, Mode: found.mode, UID: found.uid, GID: found.gid, Links: uint64(found.links),
-		Modified: inodes.Time(found.times[1]),
-		Changed:  inodes.Time{Sec: found.ctime.Unix(), Nsec: int64(found.ctime.Nanosecond())},
-		NoCOW:    found.flags&noCOW != 0,
+		Number: found.Number, Generation: found.Created, Mode: found.Mode, UID: found.Uid, GID: found.Gid, Links: uint64(found.Links),
+		Modified: inodes.Time(found.Times[1]),
+		Changed:  inodes.Time{Sec: found.Ctime.Unix(), Nsec: int64(found.Ctime.Nanosecond())},
+		NoCOW:    found.Flags&noCOW != 0,
 	}
-	switch found.format() {
+	switch found.Format() {
 	case unix.S_IFREG:
-		file.Size = int64(found.size)
+		file.Size = int64(found.Size)
 	case unix.S_IFCHR, unix.S_IFBLK:
-		file.Device = found.device
+		file.Device = found.Device
 	}
 	return file
 }
 
-func addFirstExtent(file *inodes.Inode, it item) error {
-	e, ok := fileExtentOf(it)
+func addFirstExtent(file *inodes.Inode, it fstree.Item) error {
+	e, ok := fstree.FileExtentOf(it)
 	if !ok {
-		return errShortItem
+		return fstree.ErrShortItem
 	}
 	if file.Mode&unix.S_IFMT == unix.S_IFLNK {
-		file.Target = unix.ByteSliceToString(it.data[inlineHeader:])
+		file.Target = unix.ByteSliceToString(it.Data[fstree.InlineHeader:])
 		return nil
 	}
-	file.IsDense = e.length >= uint64(file.Size) && !e.isHole()
-	if e.kind == extentInline && !e.compressed && e.stored == uint64(file.Size) {
-		file.Inline = bytes.Clone(it.data[inlineHeader:])
+	file.IsDense = e.Length >= uint64(file.Size) && !e.IsHole()
+	if e.Kind == fstree.ExtentInline && !e.Compressed && e.Stored == uint64(file.Size) {
+		file.Inline = bytes.Clone(it.Data[fstree.InlineHeader:])
 	}
 	return nil
 }

@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Space describes a pool's disk usage. Total and Free are in bytes of file data, after redundancy.
@@ -70,7 +72,7 @@ const (
 func (p *Pool) Space() (Space, error) {
 	s, err := readSpace(p.dir, p.sysfsDir())
 	s.Free -= min(p.pendingBytes(), s.Free)
-	return s, fail("read space", p.path, err)
+	return s, sys.Fail("read space", p.path, err)
 }
 
 // pendingBytes returns the amount of file data that is dirty or was written since the last commit.
@@ -92,7 +94,7 @@ func readSpace(dir *os.File, sysfsDir string) (Space, error) {
 	runtime.KeepAlive(dir)
 	var args spaceArgs
 	args.slots = maxSpaces
-	if err := ioctl(dir, iocSpaceInfo, unsafe.Pointer(&args)); err != nil {
+	if err := sys.Ioctl(dir, sys.IocSpaceInfo, unsafe.Pointer(&args)); err != nil {
 		return Space{}, err
 	}
 	devices, err := readDevices(dir)
@@ -209,12 +211,12 @@ func readDevices(dir *os.File) ([]devInfo, error) {
 	var devices []devInfo
 	for id := uint64(0); id <= info.maxID && uint64(len(devices)) < info.devices; id++ {
 		d := devInfo{id: id}
-		err := ioctl(dir, iocDevInfo, unsafe.Pointer(&d))
+		err := sys.Ioctl(dir, sys.IocDevInfo, unsafe.Pointer(&d))
 		if errors.Is(err, unix.ENODEV) {
 			continue
 		}
 		if err != nil {
-			return nil, failIoctl("read device", dir.Name(), err)
+			return nil, sys.FailIoctl("read device", dir.Name(), err)
 		}
 		devices = append(devices, d)
 	}

@@ -12,13 +12,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/btrfs/sendstream"
 )
 
 // StubInode is the inode number of every stub (BTRFS_EMPTY_SUBVOL_DIR_OBJECTID). A stub is the
 // empty, unwritable directory that replaces a nested subvolume in a snapshot. SEND omits stubs.
 // With [SendRequest.Nested], commands with this inode number create them at the end of the stream.
-const StubInode = 2
+const StubInode = fstree.StubInode
 
 // Stubs returns the paths of the stubs in a snapshot; see [StubInode]. It locates them through the
 // share, so it misses those whose subvolume was moved or deleted after the snapshot was taken.
@@ -31,17 +33,17 @@ func Stubs(ctx context.Context, snapshot *os.File) ([]string, error) {
 	if err != nil || len(share) == 0 {
 		return nil, err
 	}
-	inside, err := children(ctx, snapshot, location{tree: share[0]}, func(dir inode) (string, error) {
-		return findDir(snapshot)(inode{sub.ID, dir.number})
+	inside, err := children(ctx, snapshot, fstree.Location{Tree: share[0]}, func(dir fstree.InodeID) (string, error) {
+		return fstree.FindDir(snapshot)(fstree.InodeID{Tree: sub.ID, Number: dir.Number})
 	})
 	var paths []string
 	for _, at := range inside {
-		stub, statErr := isStub(snapshot, at.path)
+		stub, statErr := isStub(snapshot, at.Path)
 		if statErr != nil {
 			return nil, errors.Join(err, statErr)
 		}
 		if stub {
-			paths = append(paths, at.path)
+			paths = append(paths, at.Path)
 		}
 	}
 	return paths, err
@@ -54,7 +56,7 @@ func isStub(snapshot *os.File, at string) (bool, error) {
 	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) {
 		return false, nil // the subvolume is newer than the snapshot
 	}
-	return st.Ino == StubInode, fail("inspect nested subvolume", at, err)
+	return st.Ino == StubInode, sys.Fail("inspect nested subvolume", at, err)
 }
 
 // OwnStubs returns the paths of all stubs in a locally taken snapshot. Unlike [Stubs], it does not
@@ -78,21 +80,21 @@ func subvolumeEntries(snapshot *os.File, interrupted func() error) ([]string, er
 	const own = 0            // the tree of snapshot
 	const dirItemHeader = 30 // size of struct btrfs_dir_item, which precedes the name
 	var paths []string
-	for it, err := range search(snapshot, own, key{id: rootInode}, key{id: lastFreeID}) {
+	for it, err := range fstree.Search(snapshot, own, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
 		if err == nil {
 			err = interrupted()
 		}
 		if err != nil {
 			return nil, err
 		}
-		if it.kind != typeDirIndex || len(it.data) < dirItemHeader || it.data[8] != typeRootItem { // location.type
+		if it.Kind != fstree.TypeDirIndex || len(it.Data) < dirItemHeader || it.Data[8] != fstree.TypeRootItem { // location.type
 			continue
 		}
-		dir, err := findDir(snapshot)(inode{own, it.id})
+		dir, err := fstree.FindDir(snapshot)(fstree.InodeID{Tree: own, Number: it.Id})
 		if err != nil {
 			return nil, err
 		}
-		paths = append(paths, path.Join(dir, string(it.data[dirItemHeader:])))
+		paths = append(paths, path.Join(dir, string(it.Data[dirItemHeader:])))
 	}
 	return paths, nil
 }
@@ -102,15 +104,15 @@ func subvolumeEntries(snapshot *os.File, interrupted func() error) ([]string, er
 func DirsFrom(subvolume *os.File, first uint64) iter.Seq2[string, error] {
 	const own = 0 // the tree of subvolume
 	return func(yield func(string, error) bool) {
-		for it, err := range search(subvolume, own, key{id: first}, key{id: lastFreeID}) {
-			if err == nil && it.kind != typeInodeItem {
+		for it, err := range fstree.Search(subvolume, own, fstree.Key{Id: first}, fstree.Key{Id: fstree.LastFreeID}) {
+			if err == nil && it.Kind != fstree.TypeInodeItem {
 				continue
 			}
-			var at location
+			var at fstree.Location
 			if err == nil {
-				at, err = lookupDir(subvolume, inode{own, it.id})
+				at, err = fstree.LookupDir(subvolume, fstree.InodeID{Tree: own, Number: it.Id})
 			}
-			if !yield(at.path, err) || err != nil {
+			if !yield(at.Path, err) || err != nil {
 				return
 			}
 		}

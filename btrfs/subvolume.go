@@ -9,11 +9,10 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
-)
 
-// rootInode is the inode number of every subvolume's top directory
-// (BTRFS_FIRST_FREE_OBJECTID).
-const rootInode = 256
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
+)
 
 // Subvolume is the kernel's description of a subvolume. Unset numbers and times are zero.
 type Subvolume struct {
@@ -43,19 +42,6 @@ func (s Subvolume) Origin() UUID {
 	return s.ReceivedUUID
 }
 
-type timespec struct {
-	sec  uint64
-	nsec uint32
-	_    uint32
-}
-
-func (t timespec) time() time.Time {
-	if t.sec == 0 && t.nsec == 0 {
-		return time.Time{}
-	}
-	return time.Unix(int64(t.sec), int64(t.nsec)).UTC()
-}
-
 // subvolInfo is struct btrfs_ioctl_get_subvol_info_args.
 type subvolInfo struct {
 	treeID                                 uint64
@@ -63,7 +49,7 @@ type subvolInfo struct {
 	parentID, dirID, generation, flags     uint64
 	uuid, parentUUID, receivedUUID         UUID
 	ctransid, otransid, stransid, rtransid uint64
-	ctime, otime, stime, rtime             timespec
+	ctime, otime, stime, rtime             sys.Timespec
 	_                                      [8]uint64
 }
 
@@ -100,12 +86,12 @@ const (
 // Info describes the subvolume whose top directory is dir. It fails with
 // ErrNotSubvolume for any other directory, and needs no privilege.
 func Info(dir *os.File) (Subvolume, error) {
-	if err := checkSubvolume(dir); err != nil {
-		return Subvolume{}, fail("inspect subvolume", dir.Name(), err)
+	if err := CheckSubvolume(dir); err != nil {
+		return Subvolume{}, sys.Fail("inspect subvolume", dir.Name(), err)
 	}
 	var info subvolInfo
-	if err := ioctl(dir, iocGetSubvolInfo, unsafe.Pointer(&info)); err != nil {
-		return Subvolume{}, failIoctl("inspect subvolume", dir.Name(), err)
+	if err := sys.Ioctl(dir, sys.IocGetSubvolInfo, unsafe.Pointer(&info)); err != nil {
+		return Subvolume{}, sys.FailIoctl("inspect subvolume", dir.Name(), err)
 	}
 	return info.subvolume(), nil
 }
@@ -113,7 +99,7 @@ func Info(dir *os.File) (Subvolume, error) {
 // Locate returns the subvolume that contains a file or directory, and the path within it. It follows symbolic links.
 // The error is [ErrNotBtrfs] for a path on another kind of file system.
 func Locate(path string) (subvolume UUID, inside string, err error) {
-	defer wrapError("locate", path, &err)
+	defer sys.WrapError("locate", path, &err)
 	resolved, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return UUID{}, "", err
@@ -131,11 +117,11 @@ func Locate(path string) (subvolume UUID, inside string, err error) {
 		return UUID{}, "", err
 	}
 	var info subvolInfo
-	if err := ioctl(opened, iocGetSubvolInfo, unsafe.Pointer(&info)); err != nil {
+	if err := sys.Ioctl(opened, sys.IocGetSubvolInfo, unsafe.Pointer(&info)); err != nil {
 		return UUID{}, "", err
 	}
-	at, err := locationOf(opened)
-	return info.uuid, filepath.Join(at.path, name), err
+	at, err := fstree.LocationOf(opened)
+	return info.uuid, filepath.Join(at.Path, name), err
 }
 
 func (i *subvolInfo) subvolume() Subvolume {
@@ -144,14 +130,14 @@ func (i *subvolInfo) subvolume() Subvolume {
 		UUID: i.uuid, ParentUUID: i.parentUUID, ReceivedUUID: i.receivedUUID,
 		Generation: i.generation,
 		CTransID:   i.ctransid, OTransID: i.otransid, STransID: i.stransid, RTransID: i.rtransid,
-		CTime: i.ctime.time(), OTime: i.otime.time(), STime: i.stime.time(), RTime: i.rtime.time(),
+		CTime: i.ctime.Time(), OTime: i.otime.Time(), STime: i.stime.Time(), RTime: i.rtime.Time(),
 		ReadOnly: i.flags&rootReadOnly != 0,
 	}
 }
 
-// checkSubvolume verifies that dir is the root of a subvolume. The ioctls accept any directory and
+// CheckSubvolume verifies that dir is the root of a subvolume. The ioctls accept any directory and
 // would describe the enclosing subvolume.
-func checkSubvolume(dir *os.File) error {
+func CheckSubvolume(dir *os.File) error {
 	var fs unix.Statfs_t
 	if err := unix.Fstatfs(int(dir.Fd()), &fs); err != nil {
 		return err
@@ -164,7 +150,7 @@ func checkSubvolume(dir *os.File) error {
 		return err
 	}
 	runtime.KeepAlive(dir)
-	if st.Mode&unix.S_IFMT != unix.S_IFDIR || st.Ino != rootInode {
+	if st.Mode&unix.S_IFMT != unix.S_IFDIR || st.Ino != fstree.RootInode {
 		return ErrNotSubvolume
 	}
 	return nil
@@ -173,12 +159,12 @@ func checkSubvolume(dir *os.File) error {
 // CreateSubvolume makes an empty writable subvolume called name in dir. It is
 // durable after [Sync].
 func CreateSubvolume(dir *os.File, name string) error {
-	if err := checkName(name); err != nil {
-		return fail("create subvolume", name, err)
+	if err := sys.CheckName(name); err != nil {
+		return sys.Fail("create subvolume", name, err)
 	}
 	var args volArgs
 	copy(args.name[:], name)
-	return failIoctl("create subvolume", dir.Name()+"/"+name, ioctl(dir, iocSubvolCreate, unsafe.Pointer(&args)))
+	return sys.FailIoctl("create subvolume", dir.Name()+"/"+name, sys.Ioctl(dir, sys.IocSubvolCreate, unsafe.Pointer(&args)))
 }
 
 // CreateSnapshot makes a snapshot of the subvolume src called name in dir. The
@@ -196,8 +182,8 @@ func CreateShareFrom(dir *os.File, name string, src *os.File) error {
 }
 
 func createSnapshot(dir *os.File, name string, src *os.File, readOnly bool, mayJoin func(qgroupID) bool) error {
-	if err := checkName(name); err != nil {
-		return fail("create snapshot", name, err)
+	if err := sys.CheckName(name); err != nil {
+		return sys.Fail("create snapshot", name, err)
 	}
 	args := volArgsV2{fd: int64(src.Fd())}
 	if readOnly {
@@ -205,16 +191,16 @@ func createSnapshot(dir *os.File, name string, src *os.File, readOnly bool, mayJ
 	}
 	inherit, err := inheritanceOf(src)
 	if err != nil {
-		return fail("create snapshot", dir.Name()+"/"+name, err)
+		return sys.Fail("create snapshot", dir.Name()+"/"+name, err)
 	}
 	if inherit != nil && mayJoin(inherit.group) {
 		args.flags |= volInherit
 		args.inherit, args.size = inherit, uint64(unsafe.Sizeof(*inherit))
 	}
 	copy(args.name[:], name)
-	err = ioctl(dir, iocSnapCreateV2, unsafe.Pointer(&args))
+	err = sys.Ioctl(dir, sys.IocSnapCreateV2, unsafe.Pointer(&args))
 	runtime.KeepAlive(src)
-	return failIoctl("create snapshot", dir.Name()+"/"+name, err)
+	return sys.FailIoctl("create snapshot", dir.Name()+"/"+name, err)
 }
 
 // DeleteByID deletes subvolume id anywhere on the file system of fs. The space is reclaimed
@@ -223,7 +209,7 @@ func createSnapshot(dir *os.File, name string, src *os.File, readOnly bool, mayJ
 func DeleteByID(fs *os.File, id uint64) error {
 	args := volArgsV2{flags: volSpecByID}
 	binary.NativeEndian.PutUint64(args.name[:], id)
-	return failIoctl("delete subvolume", fs.Name(), ioctl(fs, iocSnapDestroyV2, unsafe.Pointer(&args)))
+	return sys.FailIoctl("delete subvolume", fs.Name(), sys.Ioctl(fs, sys.IocSnapDestroyV2, unsafe.Pointer(&args)))
 }
 
 // SetReadOnly makes the subvolume dir read-only or writable, preserving its received UUID. It
@@ -231,21 +217,21 @@ func DeleteByID(fs *os.File, id uint64) error {
 func SetReadOnly(dir *os.File, ro bool) error {
 	const op = "set read-only flag"
 	var flags uint64
-	if err := ioctl(dir, iocSubvolGetFlags, unsafe.Pointer(&flags)); err != nil {
-		return failIoctl(op, dir.Name(), err)
+	if err := sys.Ioctl(dir, sys.IocSubvolGetFlags, unsafe.Pointer(&flags)); err != nil {
+		return sys.FailIoctl(op, dir.Name(), err)
 	}
 	flags &^= volReadOnly
 	if ro {
 		flags |= volReadOnly
 	}
-	return failIoctl(op, dir.Name(), ioctl(dir, iocSubvolSetFlags, unsafe.Pointer(&flags)))
+	return sys.FailIoctl(op, dir.Name(), sys.Ioctl(dir, sys.IocSubvolSetFlags, unsafe.Pointer(&flags)))
 }
 
 // receivedArgs is struct btrfs_ioctl_received_subvol_args.
 type receivedArgs struct {
 	uuid               UUID
 	stransid, rtransid uint64
-	stime, rtime       timespec
+	stime, rtime       sys.Timespec
 	flags              uint64
 	_                  [16]uint64
 }
@@ -258,10 +244,10 @@ var _ = [1]struct{}{}[unsafe.Sizeof(receivedArgs{})-200]
 func SetReceived(dir *os.File, uuid UUID, stransid uint64, stime time.Time) (rtransid uint64, err error) {
 	args := receivedArgs{uuid: uuid, stransid: stransid}
 	if !stime.IsZero() {
-		args.stime = timespec{sec: uint64(stime.Unix()), nsec: uint32(stime.Nanosecond())}
+		args.stime = sys.Timespec{Sec: uint64(stime.Unix()), Nsec: uint32(stime.Nanosecond())}
 	}
-	if err := ioctl(dir, iocSetReceived, unsafe.Pointer(&args)); err != nil {
-		return 0, failIoctl("set received uuid", dir.Name(), err)
+	if err := sys.Ioctl(dir, sys.IocSetReceived, unsafe.Pointer(&args)); err != nil {
+		return 0, sys.FailIoctl("set received uuid", dir.Name(), err)
 	}
 	return args.rtransid, nil
 }
@@ -271,10 +257,10 @@ func SetReceived(dir *os.File, uuid UUID, stransid uint64, stime time.Time) (rtr
 func Sync(fs *os.File) error {
 	const op = "commit transaction"
 	var transid uint64
-	if err := ioctl(fs, iocStartSync, unsafe.Pointer(&transid)); err != nil {
-		return failIoctl(op, fs.Name(), err)
+	if err := sys.Ioctl(fs, sys.IocStartSync, unsafe.Pointer(&transid)); err != nil {
+		return sys.FailIoctl(op, fs.Name(), err)
 	}
-	return failIoctl(op, fs.Name(), ioctl(fs, iocWaitSync, unsafe.Pointer(&transid)))
+	return sys.FailIoctl(op, fs.Name(), sys.Ioctl(fs, sys.IocWaitSync, unsafe.Pointer(&transid)))
 }
 
 // SyncFS writes out all dirty data of the file system fs is on, commits, and
@@ -282,5 +268,5 @@ func Sync(fs *os.File) error {
 func SyncFS(fs *os.File) error {
 	err := unix.Syncfs(int(fs.Fd()))
 	runtime.KeepAlive(fs)
-	return fail("sync file system", fs.Name(), err)
+	return sys.Fail("sync file system", fs.Name(), err)
 }

@@ -15,14 +15,15 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestCreateSnapshot_RecordsParent(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
-	top, src := openDir(t, p.Path()), openDir(t, filepath.Join(p.Path(), "a"))
-	must(t, btrfs.CreateSnapshot(top, "ro", src, true))
-	must(t, btrfs.CreateSnapshot(top, "rw", src, false))
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
+	top, src := pooltest.OpenDir(t, p.Path()), pooltest.OpenDir(t, filepath.Join(p.Path(), "a"))
+	pooltest.Must(t, btrfs.CreateSnapshot(top, "ro", src, true))
+	pooltest.Must(t, btrfs.CreateSnapshot(top, "rw", src, false))
 	ro, rw := info(t, p, "ro"), info(t, p, "rw")
 	if ro.ParentUUID != share.UUID || !ro.ReadOnly || ro.ParentID != 5 || ro.OTransID == 0 || ro.OTime.IsZero() {
 		t.Errorf("read-only snapshot is %+v", ro)
@@ -33,43 +34,43 @@ func TestCreateSnapshot_RecordsParent(t *testing.T) {
 }
 
 func TestInfo_NotSubvolume(t *testing.T) {
-	p := newPool(t, "")
-	must(t, os.Mkdir(filepath.Join(p.Path(), "plain"), 0o755))
-	_, err := btrfs.Info(openDir(t, filepath.Join(p.Path(), "plain")))
-	wantError(t, err, btrfs.ErrNotSubvolume)
-	_, err = btrfs.Info(openDir(t, "/proc"))
-	wantError(t, err, btrfs.ErrNotBtrfs)
+	p := pooltest.NewPool(t, "")
+	pooltest.Must(t, os.Mkdir(filepath.Join(p.Path(), "plain"), 0o755))
+	_, err := btrfs.Info(pooltest.OpenDir(t, filepath.Join(p.Path(), "plain")))
+	pooltest.WantError(t, err, btrfs.ErrNotSubvolume)
+	_, err = btrfs.Info(pooltest.OpenDir(t, "/proc"))
+	pooltest.WantError(t, err, btrfs.ErrNotBtrfs)
 }
 
 func TestOpenByID_OutsideMount(t *testing.T) {
-	p := newPool(t, "")
-	newShare(t, p, "seen")
-	hidden := newShare(t, p, "hidden/deep/one")
-	sub := openPool(t, bind(t, filepath.Join(p.Path(), "seen")))
-	dir, err := btrfs.OpenByID(openDir(t, sub.Path()), hidden.ID)
-	must(t, err)
+	p := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, p, "seen")
+	hidden := pooltest.NewShare(t, p, "hidden/deep/one")
+	sub := pooltest.OpenPool(t, pooltest.Bind(t, filepath.Join(p.Path(), "seen")))
+	dir, err := btrfs.OpenByID(pooltest.OpenDir(t, sub.Path()), hidden.ID)
+	pooltest.Must(t, err)
 	defer dir.Close() //nolint:errcheck // opened for reading
 	got, err := btrfs.Info(dir)
-	must(t, err)
+	pooltest.Must(t, err)
 	if got.UUID != hidden.UUID {
 		t.Errorf("opened %s, want %s", got.UUID, hidden.UUID)
 	}
 }
 
 func TestOpenByID_Missing(t *testing.T) {
-	_, err := btrfs.OpenByID(openDir(t, newPool(t, "").Path()), 4711)
-	wantError(t, err, unix.ENOENT)
+	_, err := btrfs.OpenByID(pooltest.OpenDir(t, pooltest.NewPool(t, "").Path()), 4711)
+	pooltest.WantError(t, err, unix.ENOENT)
 }
 
 func TestSetReceived_RoundTrip(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	want := btrfs.UUID{1, 2, 3}
 	taken := time.Date(2026, 11, 23, 10, 0, 0, 5, time.UTC)
-	newShare(t, p, "a")
-	dir := openDir(t, filepath.Join(p.Path(), "a"))
+	pooltest.NewShare(t, p, "a")
+	dir := pooltest.OpenDir(t, filepath.Join(p.Path(), "a"))
 	rtransid, err := btrfs.SetReceived(dir, want, 77, taken)
-	must(t, err)
-	must(t, btrfs.SetReadOnly(dir, true))
+	pooltest.Must(t, err)
+	pooltest.Must(t, btrfs.SetReadOnly(dir, true))
 	got := info(t, p, "a")
 	if got.ReceivedUUID != want || got.STransID != 77 || got.RTransID != rtransid ||
 		!got.STime.Equal(taken) || !got.ReadOnly {
@@ -78,25 +79,25 @@ func TestSetReceived_RoundTrip(t *testing.T) {
 }
 
 func TestSetReceived_ReadOnlySubvolume(t *testing.T) {
-	p := newPool(t, "")
-	newShare(t, p, "a")
-	dir := openDir(t, filepath.Join(p.Path(), "a"))
-	must(t, btrfs.SetReadOnly(dir, true))
+	p := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, p, "a")
+	dir := pooltest.OpenDir(t, filepath.Join(p.Path(), "a"))
+	pooltest.Must(t, btrfs.SetReadOnly(dir, true))
 	_, err := btrfs.SetReceived(dir, btrfs.UUID{1}, 1, time.Time{})
-	wantError(t, err, unix.EROFS)
-	must(t, btrfs.SetReadOnly(dir, false))
+	pooltest.WantError(t, err, unix.EROFS)
+	pooltest.Must(t, btrfs.SetReadOnly(dir, false))
 	_, err = btrfs.SetReceived(dir, btrfs.UUID{1}, 1, time.Time{})
-	must(t, err)
+	pooltest.Must(t, err)
 }
 
 func TestFindUUID_ExistingAndMissing(t *testing.T) {
-	p := newPool(t, "")
-	share := newShare(t, p, "a")
+	p := pooltest.NewPool(t, "")
+	share := pooltest.NewShare(t, p, "a")
 	found, err := p.FindUUID(share.UUID)
 	if err != nil || !slices.Equal(found, []uint64{share.ID}) {
 		t.Errorf("found %v (%v), want %d", found, err, share.ID)
 	}
-	must(t, btrfs.DeleteByID(openDir(t, p.Path()), share.ID))
+	pooltest.Must(t, btrfs.DeleteByID(pooltest.OpenDir(t, p.Path()), share.ID))
 	if _, err := os.Stat(filepath.Join(p.Path(), "a")); err == nil {
 		t.Error("the subvolume is still there")
 	}
@@ -105,19 +106,19 @@ func TestFindUUID_ExistingAndMissing(t *testing.T) {
 			t.Errorf("found %v (%v) for %s", found, err, u)
 		}
 	}
-	wantError(t, btrfs.DeleteByID(openDir(t, p.Path()), share.ID), unix.ENOENT)
+	pooltest.WantError(t, btrfs.DeleteByID(pooltest.OpenDir(t, p.Path()), share.ID), unix.ENOENT)
 }
 
 func TestDeleteByID_RefusesNestedSubvolumes(t *testing.T) {
-	p := newPool(t, "")
-	outer := newShare(t, p, "a")
-	newShare(t, p, "a/b")
-	wantError(t, btrfs.DeleteByID(openDir(t, p.Path()), outer.ID), unix.ENOTEMPTY)
+	p := pooltest.NewPool(t, "")
+	outer := pooltest.NewShare(t, p, "a")
+	pooltest.NewShare(t, p, "a/b")
+	pooltest.WantError(t, btrfs.DeleteByID(pooltest.OpenDir(t, p.Path()), outer.ID), unix.ENOTEMPTY)
 }
 
 func TestCreate_InvalidName(t *testing.T) {
-	p := newPool(t, "")
-	top := openDir(t, p.Path())
+	p := pooltest.NewPool(t, "")
+	top := pooltest.OpenDir(t, p.Path())
 	for _, name := range []string{"", ".", "..", "a/b", "a\x00b"} {
 		if err := btrfs.CreateSubvolume(top, name); err == nil {
 			t.Errorf("subvolume %q was made", name)
@@ -129,37 +130,37 @@ func TestCreate_InvalidName(t *testing.T) {
 }
 
 func TestCloneRange_SharesContent(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	want := bytes.Repeat([]byte("0123456789abcdef"), 1024)
-	must(t, os.WriteFile(filepath.Join(p.Path(), "src"), want, 0o600))
-	src := openDir(t, filepath.Join(p.Path(), "src"))
+	pooltest.Must(t, os.WriteFile(filepath.Join(p.Path(), "src"), want, 0o600))
+	src := pooltest.OpenDir(t, filepath.Join(p.Path(), "src"))
 	dst, err := os.Create(filepath.Join(p.Path(), "dst"))
-	must(t, err)
+	pooltest.Must(t, err)
 	defer dst.Close() //nolint:errcheck // read back below
-	must(t, btrfs.CloneRange(dst, 4096, src, 0, int64(len(want))))
+	pooltest.Must(t, btrfs.CloneRange(dst, 4096, src, 0, int64(len(want))))
 	got, err := os.ReadFile(dst.Name())
-	must(t, err)
+	pooltest.Must(t, err)
 	if !bytes.Equal(got[4096:], want) || len(got) != 4096+len(want) {
 		t.Error("the clone differs")
 	}
 }
 
 func TestEncodedWrite_RoundTrip(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	want := bytes.Repeat([]byte("btrmesh "), 8192)
 	f, err := os.Create(filepath.Join(p.Path(), "f"))
-	must(t, err)
+	pooltest.Must(t, err)
 	defer f.Close() //nolint:errcheck // read back below
 	size := uint64(len(want))
-	must(t, btrfs.EncodedWrite(int(f.Fd()), deflate(t, want),
+	pooltest.Must(t, btrfs.EncodedWrite(int(f.Fd()), deflate(t, want),
 		btrfs.Encoded{Len: size, UnencodedLen: size, Compression: 1}))
 	got, err := os.ReadFile(f.Name())
-	must(t, err)
+	pooltest.Must(t, err)
 	if !bytes.Equal(got, want) {
 		t.Error("the content differs")
 	}
-	wantError(t, btrfs.EncodedWrite(int(f.Fd()), nil, btrfs.Encoded{}), unix.EINVAL)
-	wantError(t, btrfs.EncodedWrite(int(f.Fd()), []byte("x"),
+	pooltest.WantError(t, btrfs.EncodedWrite(int(f.Fd()), nil, btrfs.Encoded{}), unix.EINVAL)
+	pooltest.WantError(t, btrfs.EncodedWrite(int(f.Fd()), []byte("x"),
 		btrfs.Encoded{Offset: 1, Len: 1, UnencodedLen: 1, Compression: 1}), unix.EINVAL)
 }
 
@@ -168,22 +169,13 @@ func deflate(t *testing.T, data []byte) []byte {
 	var b bytes.Buffer
 	w := zlib.NewWriter(&b)
 	_, err := w.Write(data)
-	must(t, errors.Join(err, w.Close()))
+	pooltest.Must(t, errors.Join(err, w.Close()))
 	return b.Bytes()
 }
 
 func info(t *testing.T, p *btrfs.Pool, name string) btrfs.Subvolume {
 	t.Helper()
-	s, err := btrfs.Info(openDir(t, filepath.Join(p.Path(), name)))
-	must(t, err)
+	s, err := btrfs.Info(pooltest.OpenDir(t, filepath.Join(p.Path(), name)))
+	pooltest.Must(t, err)
 	return s
-}
-
-// bind bind-mounts dir on a temporary directory, from which its parent is unreachable.
-func bind(t *testing.T, dir string) string {
-	t.Helper()
-	to := t.TempDir()
-	must(t, unix.Mount(dir, to, "", unix.MS_BIND, ""))
-	t.Cleanup(func() { must(t, unix.Unmount(to, 0)) })
-	return to
 }

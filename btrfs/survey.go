@@ -3,6 +3,8 @@ package btrfs
 import (
 	"context"
 	"sync"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // survey is everything that a send needs to know about its snapshot. One pass over the changed leaves collects it,
@@ -87,14 +89,14 @@ func (s *sendPlan) readSurvey(ctx context.Context) (*survey, error) {
 	reads := s.newDataFinder()
 	short := &tails{fs: s.snapshot, since: s.ownLeaf, sector: uint64(info.sectorSize)}
 	grown := &regrown{
-		snapshot: s.snapshot, parent: cursor{subvolume: s.parentDir, readAhead: s.ownLeaf == 0}, since: s.ownLeaf, sector: short.sector,
+		snapshot: s.snapshot, parent: fstree.Cursor{Subvolume: s.parentDir, ReadAhead: s.ownLeaf == 0}, since: s.ownLeaf, sector: short.sector,
 		omitted: map[uint64][]byteSpan{},
 	}
 	found := &survey{since: s.surveySince(), listsAll: s.prefetchesFromSurvey()}
-	err = s.walk(ctx, found.since, func(it item) error {
+	err = s.walk(ctx, found.since, func(it fstree.Item) error {
 		size.add(it)
-		if inode, ok := inodeItemOf(it); ok {
-			found.flags |= inode.flags
+		if inode, ok := fstree.InodeItemOf(it); ok {
+			found.flags |= inode.Flags
 		}
 		if extent, ok := reads.next(it); ok {
 			found.list(extent)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
 )
@@ -34,7 +36,7 @@ func (p *Pool) systemSubvolumes(f forest) (map[uint64]bool, error) {
 		return nil, err
 	}
 	paths := systemPaths(table)
-	fromTop, err := f.selectBelow(location{tree: treeTop}, findDir(p.dir), func(t *tree) bool { return !t.ReadOnly })
+	fromTop, err := f.selectBelow(fstree.Location{Tree: fstree.TreeTop}, fstree.FindDir(p.dir), func(t *tree) bool { return !t.ReadOnly })
 	system := map[uint64]bool{}
 	for id, name := range fromTop {
 		system[id] = paths["/"+name]
@@ -59,7 +61,7 @@ func systemPaths(table mounts.Table) map[string]bool {
 			continue
 		}
 		for _, dir := range systemDirs {
-			if rest, isInside := cutDir(dir+"/", strings.TrimSuffix(m.Path, "/")); isInside {
+			if rest, isInside := sys.CutDir(dir+"/", strings.TrimSuffix(m.Path, "/")); isInside {
 				paths[path.Join(m.Shows.Path, rest)] = true
 			}
 		}

@@ -7,6 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/btrfs/sendstream"
 )
 
@@ -35,18 +37,18 @@ type tails struct {
 type tail struct{ ino, from, to uint64 }
 
 // add processes the next tree item.
-func (t *tails) add(it item) {
-	if it.id != t.ino {
-		t.ino, t.size = it.id, 0
+func (t *tails) add(it fstree.Item) {
+	if it.Id != t.ino {
+		t.ino, t.size = it.Id, 0
 	}
-	if i, ok := inodeItemOf(it); ok && i.changed >= t.since {
-		t.size = i.size
+	if i, ok := fstree.InodeItemOf(it); ok && i.Changed >= t.since {
+		t.size = i.Size
 	}
-	e, ok := fileExtentOf(it)
-	if !ok || e.kind != extentInline || !e.compressed {
+	e, ok := fstree.FileExtentOf(it)
+	if !ok || e.Kind != fstree.ExtentInline || !e.Compressed {
 		return
 	}
-	end := e.offset + e.length
+	end := e.Offset + e.Length
 	blockEnd := (end + t.sector - 1) / t.sector * t.sector
 	if to := min(blockEnd, t.size); end < to {
 		t.lost = append(t.lost, tail{t.ino, end, to})
@@ -78,7 +80,7 @@ func (t *tails) restore(one tail) ([]sendstream.Command, error) {
 	if err != nil || path == "" { // SEND omits files that were unlinked while open
 		return nil, err
 	}
-	file, err := openBeneath(t.fs, path, unix.O_RDONLY, 0)
+	file, err := sys.OpenBeneath(t.fs, path, unix.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/sys"
 )
 
 // SnapshotJob is one of the snapshots that [Pool.SnapshotAll] takes, with its result.
@@ -40,7 +42,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 	var all sync.WaitGroup
 	for i, job := range jobs {
 		all.Go(func() {
-			defer wrapError("snapshot share", job.Share.Name, &job.Err)
+			defer sys.WrapError("snapshot share", job.Share.Name, &job.Err)
 			if job.Err == nil {
 				job.Snapshot, job.Err = p.takeSnapshot(sites[i], job.Share, at, crowded)
 			}
@@ -61,7 +63,7 @@ type snapshotSite struct {
 }
 
 func (s *snapshotSite) open(p *Pool, job *SnapshotJob, at time.Time) (err error) {
-	if s.share, err = p.openKnown(job.Share.ID, job.Share.UUID); err != nil {
+	if s.share, err = p.OpenKnown(job.Share.ID, job.Share.UUID); err != nil {
 		return err
 	}
 	if !job.Share.Received {

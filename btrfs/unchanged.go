@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // comparison is the result of comparing a share with one of its snapshots.
@@ -87,12 +89,12 @@ func (p *Pool) compareWith(ctx context.Context, share Share, snap Snapshot, sinc
 	if err != nil {
 		return comparison{}, err
 	}
-	before := itemWindow{fs: p.dir, tree: snap.ID, items: map[key][]byte{}}
-	for it, err := range searchSince(p.dir, share.ID, since, key{}, lastKey()) {
+	before := itemWindow{fs: p.dir, tree: snap.ID, items: map[fstree.Key][]byte{}}
+	for it, err := range fstree.SearchSince(p.dir, share.ID, since, fstree.Key{}, fstree.LastKey()) {
 		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
 			return comparison{}, err
 		}
-		data, found, err := before.find(it.key)
+		data, found, err := before.find(it.Key)
 		if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: the snapshot was just deleted
 			return comparison{}, err
 		}
@@ -105,35 +107,35 @@ func (p *Pool) compareWith(ctx context.Context, share Share, snap Snapshot, sinc
 
 // equalExceptAccess reports whether an item has the given data, apart from the fields that reading a
 // file updates.
-func equalExceptAccess(it item, data []byte) bool {
-	if it.kind != typeInodeItem || len(it.data) != inodeItemSize || len(data) != inodeItemSize {
-		return bytes.Equal(it.data, data)
+func equalExceptAccess(it fstree.Item, data []byte) bool {
+	if it.Kind != fstree.TypeInodeItem || len(it.Data) != fstree.InodeItemSize || len(data) != fstree.InodeItemSize {
+		return bytes.Equal(it.Data, data)
 	}
 	// Offsets in struct btrfs_inode_item. atime lies between reserved and ctime.
 	const transID, size, reserved, ctime = 8, 16, 80, 124
-	return bytes.Equal(it.data[:transID], data[:transID]) &&
-		bytes.Equal(it.data[size:reserved], data[size:reserved]) &&
-		bytes.Equal(it.data[ctime:], data[ctime:])
+	return bytes.Equal(it.Data[:transID], data[:transID]) &&
+		bytes.Equal(it.Data[size:reserved], data[size:reserved]) &&
+		bytes.Equal(it.Data[ctime:], data[ctime:])
 }
 
 // itemWindow looks up ascending keys in a tree, with one search for each run of neighbours.
 type itemWindow struct {
 	fs    *os.File
 	tree  uint64
-	items map[key][]byte
+	items map[fstree.Key][]byte
 }
 
-func (w *itemWindow) find(k key) (data []byte, found bool, err error) {
+func (w *itemWindow) find(k fstree.Key) (data []byte, found bool, err error) {
 	const size = 256 // items; about two leaves
 	if data, found = w.items[k]; found {
 		return data, true, nil
 	}
 	clear(w.items)
-	for it, err := range search(w.fs, w.tree, k, lastKey()) {
+	for it, err := range fstree.Search(w.fs, w.tree, k, fstree.LastKey()) {
 		if err != nil {
 			return nil, false, err
 		}
-		w.items[it.key] = bytes.Clone(it.data)
+		w.items[it.Key] = bytes.Clone(it.Data)
 		if len(w.items) == size {
 			break
 		}

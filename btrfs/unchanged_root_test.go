@@ -14,12 +14,13 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 func wantChanged(t *testing.T, p *btrfs.Pool, share btrfs.Share, since btrfs.Snapshot, want bool) {
 	t.Helper()
 	now, err := p.Generation(t.Context(), share)
-	must(t, err)
+	pooltest.Must(t, err)
 	if got := now > since.OTransID; got != want {
 		t.Errorf("changed since transaction %d = %v, want %v", since.OTransID, got, want)
 	}
@@ -42,19 +43,19 @@ func access(tb testing.TB, path string) {
 
 func TestGeneration_IgnoresOnlyAccessTimes(t *testing.T) {
 	all := changes()
-	all["attribute removed"] = change{func(dir string) error { return unix.Removexattr(dir+"/file", "user.old") }, true}
-	all["access time set"] = change{func(dir string) error { return os.Chtimes(dir+"/file", taken, time.Time{}) }, true}
+	all["attribute removed"] = change{do: func(dir string) error { return unix.Removexattr(dir+"/file", "user.old") }, changed: true}
+	all["access time set"] = change{do: func(dir string) error { return os.Chtimes(dir+"/file", pooltest.Taken, time.Time{}) }, changed: true}
 	for _, options := range []string{"strictatime", "strictatime,lazytime"} {
-		p := newPool(t, options)
-		must(t, os.WriteFile(p.Path()+"/file", make([]byte, 4096), 0o600))
+		p := pooltest.NewPool(t, options)
+		pooltest.Must(t, os.WriteFile(p.Path()+"/file", make([]byte, 4096), 0o600))
 		for name, c := range all {
 			t.Run(options+"/"+name, func(t *testing.T) {
 				share, _ := snapshottedShare(t, p, name)
-				must(t, unix.Setxattr(share.Path+"/file", "user.old", []byte("x"), 0))
-				snap := snapshot(t, p, share, "task")
+				pooltest.Must(t, unix.Setxattr(share.Path+"/file", "user.old", []byte("x"), 0))
+				snap := pooltest.Snapshot(t, p, share, "task")
 				access(t, share.Path+"/file")
 				wantChanged(t, p, share, snap, false)
-				must(t, c.do(share.Path))
+				pooltest.Must(t, c.do(share.Path))
 				access(t, share.Path+"/nocow")
 				wantChanged(t, p, share, snap, c.changed)
 			})
@@ -64,44 +65,44 @@ func TestGeneration_IgnoresOnlyAccessTimes(t *testing.T) {
 
 // Otherwise two tasks would take turns making snapshots of an unchanged share.
 func TestGeneration_UnchangedForEveryTask(t *testing.T) {
-	p := newPool(t, "strictatime")
+	p := pooltest.NewPool(t, "strictatime")
 	share, outdated := snapshottedShare(t, p, "share")
 	for i := range 1000 {
-		must(t, os.WriteFile(fmt.Sprint(share.Path, "/", i), []byte("x"), 0o600))
+		pooltest.Must(t, os.WriteFile(fmt.Sprint(share.Path, "/", i), []byte("x"), 0o600))
 	}
-	first := snapshot(t, p, share, "first")
+	first := pooltest.Snapshot(t, p, share, "first")
 	for i := 0; i < 1000; i += 100 {
 		access(t, fmt.Sprint(share.Path, "/", i))
 	}
-	second := snapshot(t, p, share, "second")
+	second := pooltest.Snapshot(t, p, share, "second")
 	wantChanged(t, p, share, outdated, true)
 	wantChanged(t, p, share, first, false)
-	must(t, os.Remove(share.Path+"/550"))
+	pooltest.Must(t, os.Remove(share.Path+"/550"))
 	wantChanged(t, p, share, second, true)
 }
 
 func TestGeneration_IdleCheckReadsNoEvictedBlocks(t *testing.T) {
-	p := newPool(t, "noatime")
+	p := pooltest.NewPool(t, "noatime")
 	for i := range 60 { // the kernel never evicts a tree that has only one block
-		newShare(t, p, fmt.Sprint("other", i))
+		pooltest.NewShare(t, p, fmt.Sprint("other", i))
 	}
 	_, snap := snapshottedShare(t, p, "share")
 	check := func() string {
 		share, err := p.Share(t.Context(), "share")
-		must(t, err)
+		pooltest.Must(t, err)
 		wantChanged(t, p, share, snap, false)
 		health(t, p)
 		files, err := filepath.Glob("/sys/fs/btrfs/" + p.UUID().String() + "/devices/*/stat")
-		must(t, err)
+		pooltest.Must(t, err)
 		stat, err := os.ReadFile(files[0])
-		must(t, err)
+		pooltest.Must(t, err)
 		return strings.Fields(string(stat))[0]
 	}
 	// Other programs may scan all block devices, so one quiet round is enough.
 	for range 5 {
 		check()
 		before := check()
-		must(t, os.WriteFile("/proc/sys/vm/drop_caches", []byte("1"), 0))
+		pooltest.Must(t, os.WriteFile("/proc/sys/vm/drop_caches", []byte("1"), 0))
 		if check() == before {
 			return
 		}
@@ -110,12 +111,12 @@ func TestGeneration_IdleCheckReadsNoEvictedBlocks(t *testing.T) {
 }
 
 func TestIsAsMade_EditWhileClockIsBehind(t *testing.T) {
-	p := newPool(t, "")
+	p := pooltest.NewPool(t, "")
 	_, snap := snapshottedShare(t, p, "share")
-	dir := openDir(t, snapshotPath(p, snap))
-	must(t, btrfs.SetReadOnly(dir, false))
-	must(t, overwrite(dir.Name()))
-	must(t, btrfs.SetReadOnly(dir, true))
+	dir := pooltest.OpenDir(t, snapshotPath(p, snap))
+	pooltest.Must(t, btrfs.SetReadOnly(dir, false))
+	pooltest.Must(t, overwrite(dir.Name()))
+	pooltest.Must(t, btrfs.SetReadOnly(dir, true))
 	sub := info(t, p, snap.Path())
 	sub.OTime = sub.OTime.Add(time.Hour) // as if the clock was set back after the snapshot
 	if same, err := btrfs.IsAsMade(dir, sub); same || err != nil {
@@ -141,7 +142,7 @@ func BenchmarkGeneration_AfterRead(b *testing.B) {
 			for i := range files {
 				check(os.WriteFile(fmt.Sprint(share.Path, "/", i), []byte("x"), 0o600))
 			}
-			snap, err := p.Snapshot(b.Context(), share, "task", taken)
+			snap, err := p.Snapshot(b.Context(), share, "task", pooltest.Taken)
 			check(err)
 			for i := 0; b.Loop(); i += 97 {
 				access(b, fmt.Sprint(share.Path, "/", i%files))
@@ -155,29 +156,29 @@ func BenchmarkGeneration_AfterRead(b *testing.B) {
 
 // A short btrfs receive ends in the transaction that created the subvolume, and its data reaches the disk later.
 func TestIsAsMade_ReceivedInOneTransaction(t *testing.T) {
-	p := newPool(t, "")
-	must(t, p.SyncFS())
+	p := pooltest.NewPool(t, "")
+	pooltest.Must(t, p.SyncFS())
 	path := p.Path() + "/received"
-	run(t, "btrfs", "subvolume", "create", path)
+	pooltest.Run(t, "btrfs", "subvolume", "create", path)
 	dir, err := os.Open(path)
-	must(t, err)
-	t.Cleanup(func() { must(t, dir.Close()) })
+	pooltest.Must(t, err)
+	t.Cleanup(func() { pooltest.Must(t, dir.Close()) })
 	write := func() {
 		time.Sleep(20 * time.Millisecond) // file times advance in ticks
-		must(t, os.WriteFile(path+"/data", make([]byte, 1<<20), 0o600))
+		pooltest.Must(t, os.WriteFile(path+"/data", make([]byte, 1<<20), 0o600))
 	}
 	wantAsMade := func(want bool) {
 		t.Helper()
-		must(t, p.SyncFS())
+		pooltest.Must(t, p.SyncFS())
 		info, err := btrfs.Info(dir)
-		must(t, err)
+		pooltest.Must(t, err)
 		if got, err := btrfs.IsAsMade(dir, info); got != want || err != nil {
 			t.Errorf("IsAsMade() = %v, %v, want %v", got, err, want)
 		}
 	}
 	write()
 	_, err = btrfs.SetReceived(dir, btrfs.UUID{1}, 1, time.Time{})
-	must(t, err)
+	pooltest.Must(t, err)
 	wantAsMade(true)
 	write()
 	wantAsMade(false)

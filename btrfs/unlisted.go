@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/machine/rockstor"
 )
 
@@ -28,7 +30,7 @@ type Unlisted struct {
 // path that are not mounted, and writable snapshots of other tools. It omits the operating system. It does not flush
 // the pool, so it may miss the last 30 seconds.
 func (p *Pool) Unlisted(ctx context.Context) (_ []Unlisted, err error) {
-	defer wrapError("list subvolumes", p.path, &err)
+	defer sys.WrapError("list subvolumes", p.path, &err)
 	version, err := p.Version()
 	if err != nil {
 		return nil, err
@@ -46,7 +48,7 @@ func (p *Pool) Unlisted(ctx context.Context) (_ []Unlisted, err error) {
 }
 
 func (p *Pool) readUnlisted(ctx context.Context, mounted map[uint64]string) (found []Unlisted, _ error) {
-	base, err := locationOf(p.dir)
+	base, err := fstree.LocationOf(p.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -63,10 +65,10 @@ func (p *Pool) readUnlisted(ctx context.Context, mounted map[uint64]string) (fou
 		return nil, err
 	}
 	relatives := f.relatives()
-	find := memoizeDirPath(findDir(p.dir))
+	find := memoizeDirPath(fstree.FindDir(p.dir))
 	for id, t := range f {
 		isOldVersion := isReadOnlyCopy(t.Subvolume) && relatives.has(t.Subvolume)
-		if !t.linked || id == base.tree || system[id] || isOldVersion {
+		if !t.linked || id == base.Tree || system[id] || isOldVersion {
 			continue
 		}
 		name, elsewhere, err := f.nameOf(base, id, find)
@@ -119,7 +121,7 @@ func (p *Pool) listedNames(ctx context.Context) (map[listedName]bool, error) {
 // belongsToTool reports whether only btrmesh or a snapshot tool writes to the subvolume with this name.
 func belongsToTool(name string, isReadOnly bool) bool {
 	isOwn := slices.ContainsFunc(strings.Split(name, "/"), func(dir string) bool {
-		return dir == DirName || strings.HasPrefix(dir, asidePrefix)
+		return dir == DirName || strings.HasPrefix(dir, ConversionPrefix)
 	})
 	isStore := slices.Contains(snapshotStores, path.Base(name))
 	return isOwn || isStore || rockstor.IsReplicationSnapshot(name) || (isReadOnly && inSnapshotStore(name))
@@ -134,7 +136,7 @@ type relatives struct {
 func (f forest) relatives() relatives {
 	r := relatives{exists: map[UUID]bool{}, snapshots: map[UUID]int{}}
 	for _, t := range f {
-		if !t.UUID.IsZero() && (t.linked || t.ID == treeTop) {
+		if !t.UUID.IsZero() && (t.linked || t.ID == fstree.TreeTop) {
 			r.exists[t.UUID] = true
 		}
 		if t.linked && !t.ParentUUID.IsZero() {

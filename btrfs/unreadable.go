@@ -9,6 +9,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // UnreadableError reports that a send failed and a file in the snapshot cannot be read, usually
@@ -32,7 +34,7 @@ func (e *UnreadableError) Unwrap() error { return unix.EIO }
 // can make that position wrong, so the search wraps around.
 func (s *sendPlan) explainEIO(ctx context.Context, sent *progress) error {
 	inode, _ := (&sendPosition{snapshot: s.snapshot, since: s.since(), sent: sent}).poll()
-	err := s.readFiles(ctx, inode, lastFreeID)
+	err := s.readFiles(ctx, inode, fstree.LastFreeID)
 	if err == nil {
 		err = s.readFiles(ctx, 0, inode)
 	}
@@ -59,7 +61,7 @@ func (s *sendPlan) readFiles(ctx context.Context, first, last uint64) error {
 }
 
 func (s *sendPlan) readExtent(e Extent) error {
-	fd, err := openInode(s.snapshot, s.sub.ID, e.Inode, 0, unix.O_RDONLY)
+	fd, err := fstree.OpenInode(s.snapshot, s.sub.ID, e.Inode, 0, unix.O_RDONLY)
 	if errors.Is(err, unix.ELOOP) || errors.Is(err, unix.ENOENT) { // a symbolic link or an unlinked file
 		return nil
 	}

@@ -13,25 +13,26 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/pooltest"
 )
 
 func TestSend_NamesUnreadableFile(t *testing.T) {
 	p := btrfstest.NewPool(t, btrfstest.PoolOptions{})
-	share := newShare(t, p, "share")
+	share := pooltest.NewShare(t, p, "share")
 	write := func(version string) {
 		for _, name := range []string{"before", "damaged", "after"} {
-			must(t, os.WriteFile(share.Path+"/"+name, bytes.Repeat([]byte(version+name), 5000), 0o600))
+			pooltest.Must(t, os.WriteFile(share.Path+"/"+name, bytes.Repeat([]byte(version+name), 5000), 0o600))
 		}
 	}
 	write("old")
-	parent := snapshot(t, p, share, "task")
+	parent := pooltest.Snapshot(t, p, share, "task")
 	write("new")
-	snap := snapshot(t, p, share, "task")
+	snap := pooltest.Snapshot(t, p, share, "task")
 	btrfstest.Corrupt(t, p, []byte("newdamaged"))
 
 	for name, base := range map[string]btrfs.UUID{"full": {}, "incremental": parent.UUID} {
 		_, err := btrfstest.Send(t.Context(), p, io.Discard, btrfs.SendRequest{Snapshot: snap.UUID, Parent: base})
-		wantError(t, err, unix.EIO)
+		pooltest.WantError(t, err, unix.EIO)
 		want := btrfs.UnreadableError{Snapshot: snap.UUID, Path: "damaged"}
 		if got, ok := errors.AsType[*btrfs.UnreadableError](err); !ok || *got != want {
 			t.Errorf("%s: error is %v, want %v", name, err, &want)

@@ -7,13 +7,16 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // UnrecordedUntil returns the last transaction in which a share may have been snapshotted under another .btrmesh on this
 // file system. That happens when Timeshift or snapper exchanges the subvolume around .btrmesh, but not the share.
 // recorded is the transaction of the last snapshot that the pool knows. It is the result if there is no sign of a later one.
 func (p *Pool) UnrecordedUntil(ctx context.Context, share UUID, recorded uint64) (_ uint64, err error) {
-	defer wrapError("find unrecorded snapshots of", share.String(), &err)
+	defer sys.WrapError("find unrecorded snapshots of", share.String(), &err)
 	last, err := p.lastSnapshotAnywhere(ctx, share, recorded)
 	if err != nil || last > recorded {
 		return last, err
@@ -46,7 +49,7 @@ func (p *Pool) lastSnapshotAnywhere(ctx context.Context, share UUID, last uint64
 		if !child.linked || child.OTransID <= last {
 			continue
 		}
-		dir, err := findDir(p.dir)(inode{child.ParentID, child.dir})
+		dir, err := fstree.FindDir(p.dir)(fstree.InodeID{Tree: child.ParentID, Number: child.dir})
 		if err != nil && !errors.Is(err, unix.ENOENT) { // it may just have been deleted
 			return 0, err
 		}

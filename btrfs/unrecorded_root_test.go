@@ -8,23 +8,24 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/test/support/pooltest"
 )
 
 // Any other result would hide the work that is lost when the whole disk returns to an image.
 func TestUnrecordedUntil_NeedsASignOfOtherRecords(t *testing.T) {
-	top := newPool(t, "")
-	newShare(t, top, "@")
-	home := newShare(t, top, "@home")
+	top := pooltest.NewPool(t, "")
+	pooltest.NewShare(t, top, "@")
+	home := pooltest.NewShare(t, top, "@home")
 	boot := func(root string) *btrfs.Pool {
 		p, err := btrfs.OpenPool(top.Path() + "/" + root)
-		must(t, err)
-		t.Cleanup(func() { must(t, p.Close()) })
+		pooltest.Must(t, err)
+		t.Cleanup(func() { pooltest.Must(t, p.Close()) })
 		return p
 	}
 	take := func(p *btrfs.Pool) uint64 {
 		snap, err := p.Snapshot(t.Context(), home, "task", time.Now())
-		must(t, err)
-		must(t, os.WriteFile(top.Path()+"/@home/"+snap.UUID.String(), nil, 0o600))
+		pooltest.Must(t, err)
+		pooltest.Must(t, os.WriteFile(top.Path()+"/@home/"+snap.UUID.String(), nil, 0o600))
 		snapshotByHand(t, top, "@home", "timeshift-btrfs/"+snap.UUID.String(), true)
 		return snap.OTransID
 	}

@@ -6,6 +6,9 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Version identifies a state of a pool's .btrmesh directory. A listing that was
@@ -19,9 +22,9 @@ import (
 // existing file counts only when the kernel writes it back.
 type Version struct {
 	mount      uint64
-	generation uint64   // the open transaction, or else the last one
-	committed  bool     // no transaction is open
-	touched    timespec // last inode update around .btrmesh; zero if committed
+	generation uint64       // the open transaction, or else the last one
+	committed  bool         // no transaction is open
+	touched    sys.Timespec // last inode update around .btrmesh; zero if committed
 }
 
 // Committed reports whether no transaction was open. The version then covers the
@@ -31,7 +34,7 @@ func (v Version) Committed() bool { return v.committed }
 // Version returns the current version of the pool. It never starts or commits a
 // transaction, and repeated calls on an idle file system read no tree.
 func (p *Pool) Version() (v Version, err error) {
-	defer wrapError("read version of pool", p.path, &err)
+	defer sys.WrapError("read version of pool", p.path, &err)
 	// Before Linux 6.8, the kernel answers with an ID that a later mount can reuse.
 	var st unix.Statx_t
 	err = unix.Statx(int(p.dir.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_MNT_ID|unix.STATX_MNT_ID_UNIQUE, &st)
@@ -62,10 +65,10 @@ func (p *Pool) Version() (v Version, err error) {
 // lastCommit returns the newest transaction that accepts no more changes. Every
 // commit allocates blocks and then updates the root item of the extent tree.
 func (p *Pool) lastCommit() (uint64, error) {
-	k := key{id: treeExtents, kind: typeRootItem}
-	for it, err := range search(p.dir, treeRoots, k, k) {
+	k := fstree.Key{Id: fstree.TreeExtents, Kind: fstree.TypeRootItem}
+	for it, err := range fstree.Search(p.dir, fstree.TreeRoots, k, k) {
 		var extents tree
-		extents.readRootItem(it.data)
+		extents.readRootItem(it.Data)
 		return extents.Generation, err
 	}
 	return 0, errors.New("the file system has no extent tree")
@@ -73,7 +76,7 @@ func (p *Pool) lastCommit() (uint64, error) {
 
 // homeInfo describes the subvolume that contains the entries of .btrmesh. It returns zero if there is no such directory.
 func (p *Pool) homeInfo() (subvolInfo, error) {
-	dir, err := subdir(p.dir, DirName)
+	dir, err := sys.Subdir(p.dir, DirName)
 	if isNoDirectory(err) {
 		return subvolInfo{}, nil
 	}
@@ -82,6 +85,6 @@ func (p *Pool) homeInfo() (subvolInfo, error) {
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	var info subvolInfo
-	err = ioctl(dir, iocGetSubvolInfo, unsafe.Pointer(&info))
+	err = sys.Ioctl(dir, sys.IocGetSubvolInfo, unsafe.Pointer(&info))
 	return info, err
 }

@@ -16,18 +16,21 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/sys"
 )
 
 // Warnings returns messages about the share's nested subvolumes, which are not replicated, and its
 // active swap files, which prevent snapshots.
 func (p *Pool) Warnings(ctx context.Context, share Share) (list []string, err error) {
-	defer wrapError("examine share", share.Name, &err)
-	dir, err := p.openKnown(share.ID, share.UUID)
+	defer sys.WrapError("examine share", share.Name, &err)
+	dir, err := p.OpenKnown(share.ID, share.UUID)
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	inside, err := nested(ctx, p.dir, location{tree: share.ID})
+	inside, err := nested(ctx, p.dir, fstree.Location{Tree: share.ID})
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/vault/backup"
 	"btrmesh/vault/format"
@@ -207,7 +208,7 @@ func (h *history) disturb() {
 		h.Log("revert to", filepath.Base(earlier.local.path))
 		share, err := h.pool.Share(h.Context(), filepath.Base(h.share))
 		h.check(err)
-		_, err = h.pool.Revert(h.Context(), btrfs.RevertRequest{Share: share, To: earlier.local.uuid})
+		_, err = inplace.On(h.pool).Revert(h.Context(), inplace.RevertRequest{Share: share, To: earlier.local.uuid})
 		h.Log("result:", err) // nested subvolumes can be in the way, and any state of the share must be stored correctly
 	}
 }

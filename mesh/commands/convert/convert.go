@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/operation"
@@ -51,7 +52,7 @@ func New(d Deps) *Service { return &Service{Deps: d, unfinished: map[btrfs.UUID]
 // Result describes a conversion, or its plan.
 type Result struct {
 	Target
-	btrfs.Conversion
+	inplace.Conversion
 
 	Unchanged bool // it was a share already
 	Resumed   bool // only the end of an earlier conversion was left, so the files are not counted
@@ -71,7 +72,7 @@ func (svc *Service) Convert(ctx context.Context, name string, dry bool) (Result,
 	}
 	job := operation.Job{Kind: Kind, Subject: target.Address(), Description: "the conversion of " + target.Name}
 	started, err := operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (Result, error) {
-		return svc.run(ctx, target, func(step btrfs.ConvertStep) { o.SetStep(string(step)) })
+		return svc.run(ctx, target, func(step inplace.ConvertStep) { o.SetStep(string(step)) })
 	})
 	if err != nil {
 		return Result{}, err
@@ -138,7 +139,7 @@ func (svc *Service) enter(ctx context.Context, v pools.View) (_ *pools.Pool, lea
 	}, nil
 }
 
-func (svc *Service) run(ctx context.Context, target Target, report func(btrfs.ConvertStep)) (Result, error) {
+func (svc *Service) run(ctx context.Context, target Target, report func(inplace.ConvertStep)) (Result, error) {
 	result, err := svc.convertOrResume(ctx, target, report)
 	svc.Inventory.Expire()
 	if err != nil {
@@ -157,7 +158,7 @@ func (svc *Service) run(ctx context.Context, target Target, report func(btrfs.Co
 	return result, nil
 }
 
-func (svc *Service) convertOrResume(ctx context.Context, target Target, report func(btrfs.ConvertStep)) (Result, error) {
+func (svc *Service) convertOrResume(ctx context.Context, target Target, report func(inplace.ConvertStep)) (Result, error) {
 	pool, leave, err := svc.enter(ctx, target.Pool)
 	if err != nil {
 		return Result{}, err
@@ -191,7 +192,7 @@ func (svc *Service) convertOrResume(ctx context.Context, target Target, report f
 	return result, err
 }
 
-func (t Target) isMadeBy(c btrfs.PendingConversion) bool { return c.IsOf(t.Folder) }
+func (t Target) isMadeBy(c inplace.PendingConversion) bool { return c.IsOf(t.Folder) }
 
 // Address returns the name of the share as POOL:NAME.
 func (t Target) Address() string { return t.Pool.Name + ":" + t.Name }

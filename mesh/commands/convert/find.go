@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
@@ -17,7 +17,7 @@ import (
 
 // Target is a folder with its pool.
 type Target struct {
-	btrfs.Folder
+	inplace.Folder
 	Pool pools.View
 	Path string // absolute
 }
@@ -70,7 +70,7 @@ func (svc *Service) findIn(ctx context.Context, pool *pools.Pool, name string) (
 	if !hasFolders {
 		return Target{}, fs.ErrNotExist
 	}
-	folder, err := pools.Read(pool, func() (btrfs.Folder, error) { return disk.FindFolder(ctx, name) })
+	folder, err := pools.Read(pool, func() (inplace.Folder, error) { return disk.FindFolder(ctx, name) })
 	if !path.IsAbs(name) {
 		name = path.Join(pool.Path, name)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
@@ -92,7 +93,7 @@ func (t Target) refusal(reason string) *problem.Error {
 
 // explain turns the errors of package btrfs into those of the API.
 func (t Target) explain(err error) error {
-	if unfinished, ok := errors.AsType[*btrfs.UnfinishedError](err); ok {
+	if unfinished, ok := errors.AsType[*inplace.UnfinishedError](err); ok {
 		return problem.Errorf(problem.CodeShareInUse, "%s is a share now, but its conversion is unfinished: %v.", t.Name, unfinished.Err).
 			Fact("no write is lost; btrmesh tries every minute to carry the rest over").
 			Hint(shell.Command("to finish now, stop that program and run: sudo btrmesh share convert %s", t.Path))
@@ -100,25 +101,25 @@ func (t Target) explain(err error) error {
 	if busy, ok := errors.AsType[*btrfs.InUseError](err); ok {
 		return revert.ExplainInUse(t.Path, busy)
 	}
-	refused, ok := errors.AsType[*btrfs.UnconvertibleError](err)
+	refused, ok := errors.AsType[*inplace.UnconvertibleError](err)
 	if !ok {
 		return err
 	}
 	e := t.refusal(refused.Error())
 	at := path.Join(t.Path, refused.Path)
 	switch refused.Obstacle {
-	case btrfs.ObstacleSubvolume:
+	case inplace.ObstacleSubvolume:
 		return e.Fact("move that subvolume out of the folder with mv, and back after the conversion")
-	case btrfs.ObstacleMount:
+	case inplace.ObstacleMount:
 		return e.Fact("unmount it or stop its container, and mount it again after the conversion")
-	case btrfs.ObstacleHardLink:
+	case inplace.ObstacleHardLink:
 		return e.Fact("a hard link cannot connect two subvolumes; replace it with a copy, or convert a folder that has all its names").
 			Hint(shell.Command("to list them: sudo find %s -xdev -samefile %s", t.outerPath(), at))
-	case btrfs.ObstacleLocked:
+	case inplace.ObstacleLocked:
 		return e.Hint(shell.Command("sudo lsattr -d %s %s", t.Path, path.Dir(t.Path)))
-	case btrfs.ObstacleVerity:
+	case inplace.ObstacleVerity:
 		return e.Fact("a copy would lose that protection; move the file out of the folder")
-	case btrfs.ObstacleReadOnly:
+	case inplace.ObstacleReadOnly:
 	}
 	return e
 }

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/mesh/core/pools"
 )
 
@@ -24,14 +24,14 @@ func (svc *Service) Unfinished() []Unfinished {
 }
 
 // remember records the outcome of an attempt.
-func (svc *Service) remember(pool *pools.Pool, share string, done btrfs.Conversion, err error) {
+func (svc *Service) remember(pool *pools.Pool, share string, done inplace.Conversion, err error) {
 	if len(done.Conflicts) > 0 {
 		svc.Log.Warn("late versions kept beside newer files", "share", share, "paths", done.Conflicts)
 	}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	list := slices.DeleteFunc(svc.unfinished[pool.UUID], func(u Unfinished) bool { return u.Share == share })
-	if failure, ok := errors.AsType[*btrfs.UnfinishedError](err); ok {
+	if failure, ok := errors.AsType[*inplace.UnfinishedError](err); ok {
 		list = append(list, Unfinished{Pool: pool.Name, Share: share, Cause: failure.Err})
 	}
 	svc.unfinished[pool.UUID] = list
@@ -71,15 +71,15 @@ func (svc *Service) resumeIn(ctx context.Context, v pools.View) error {
 	}
 	var failures []error
 	for _, c := range pending {
-		_, err := svc.settle(ctx, pool, disk, c, func(btrfs.ConvertStep) {})
+		_, err := svc.settle(ctx, pool, disk, c, func(inplace.ConvertStep) {})
 		failures = append(failures, err)
 	}
 	return errors.Join(failures...)
 }
 
 func (svc *Service) settle(
-	ctx context.Context, pool *pools.Pool, disk pools.Converter, c btrfs.PendingConversion, report func(btrfs.ConvertStep),
-) (btrfs.Conversion, error) {
+	ctx context.Context, pool *pools.Pool, disk pools.Converter, c inplace.PendingConversion, report func(inplace.ConvertStep),
+) (inplace.Conversion, error) {
 	done, err := disk.SettleConversion(ctx, c, report)
 	svc.remember(pool, c.Name, done, err)
 	if err == nil {

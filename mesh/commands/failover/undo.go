@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/certs"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -219,8 +220,8 @@ func workLeftIn(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Sha
 	if s.replica == nil {
 		return []restore.Notice{notice}, nil
 	}
-	files, err := pool.PlanRevert(ctx, btrfs.RevertRequest{Share: live, To: s.replica.Newest().UUID, Keep: live.Nested})
-	if errors.As(err, new(*btrfs.NestedConflictError)) {
+	files, err := pool.PlanRevert(ctx, inplace.RevertRequest{Share: live, To: s.replica.Newest().UUID, Keep: live.Nested})
+	if errors.As(err, new(*inplace.NestedConflictError)) {
 		return []restore.Notice{notice}, nil
 	}
 	if err != nil {

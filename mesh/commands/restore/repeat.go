@@ -8,6 +8,7 @@ import (
 	"path"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
@@ -84,7 +85,7 @@ func (o *Order) equals(ctx context.Context, name string, s model.Snapshot, dryRu
 		return false, nil
 	}
 	err = o.Obtain(ctx, copies, InFull, func(_ StoredCopy, with receive.Received) error {
-		changes, err := o.Pool.PlanRevert(ctx, btrfs.RevertRequest{Share: share, To: with.UUID, Keep: share.Nested})
+		changes, err := o.Pool.PlanRevert(ctx, inplace.RevertRequest{Share: share, To: with.UUID, Keep: share.Nested})
 		if err != nil {
 			return fmt.Errorf("compare %s with snapshot %s: %w", name, s.Name, err)
 		}

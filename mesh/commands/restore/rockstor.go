@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/mesh/core/pools"
@@ -70,7 +71,7 @@ func (svc *Service) AddSubvolume(
 	if err != nil {
 		return btrfs.UUID{}, btrfs.UUID{}, fmt.Errorf("find the new subvolume %s: %w", name, err)
 	}
-	_, err = pool.Revert(ctx, btrfs.RevertRequest{Share: btrfs.Share{Name: name, ID: empty.ID, UUID: created}, To: from.UUID})
+	_, err = pool.Revert(ctx, inplace.RevertRequest{Share: btrfs.Share{Name: name, ID: empty.ID, UUID: created}, To: from.UUID})
 	return created, from.UUID, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
@@ -228,7 +229,7 @@ func (svc *Service) revertPart(ctx context.Context, a *Attempt, part model.Rever
 	if err != nil {
 		return err
 	}
-	_, err = a.pool.Revert(ctx, btrfs.RevertRequest{
+	_, err = a.pool.Revert(ctx, inplace.RevertRequest{
 		Share: live, To: part.To, Ignored: part.Ignored, Keep: placeholders(a.Parts, part.Path), Progress: p.Percent(name, "restored"),
 		Folder: a.FolderOf(part), MayRemoveFolder: a.Kind == model.Undone,
 		From: part.From, Moved: movedOutOf(a.Parts, part.Path, live),

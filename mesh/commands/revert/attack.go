@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/pools"
@@ -37,7 +38,7 @@ func (a *Attempt) countAltered(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("find %s: %w", part.Path, err)
 		}
-		lost, files, err := CountLost(ctx, a.pool, btrfs.RevertRequest{
+		lost, files, err := CountLost(ctx, a.pool, inplace.RevertRequest{
 			Share: live, To: part.To, Folder: a.FolderOf(part), From: part.From, Moved: movedOutOf(a.Parts, part.Path, live),
 		})
 		if err != nil {
@@ -58,7 +59,7 @@ func baselinePin(now time.Time) model.Pin {
 }
 
 // CountLost counts the files of a snapshot that a subvolume lacks or has changed and, if there are any, all of its files.
-func CountLost(ctx context.Context, pool *pools.Pool, compared btrfs.RevertRequest) (lost, files int64, err error) {
+func CountLost(ctx context.Context, pool *pools.Pool, compared inplace.RevertRequest) (lost, files int64, err error) {
 	differences, err := pool.PlanRevert(ctx, compared)
 	lost = differences.Restored + differences.Replaced
 	if err != nil || lost == 0 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/step"
@@ -26,9 +27,9 @@ type Change struct {
 	From     string // APPLIANCE:POOL, if the snapshot is fetched from there
 
 	InPlace    bool
-	Files      *btrfs.Reversion // nil unless it is in place and the snapshots are local
-	Saved      string           // the snapshot of the previous state
-	SavedUntil time.Time        // when its pin ends; zero: never
+	Files      *inplace.Reversion // nil unless it is in place and the snapshots are local
+	Saved      string             // the snapshot of the previous state
+	SavedUntil time.Time          // when its pin ends; zero: never
 
 	Task    string   // that hands it over
 	Targets []string // the appliances to which a failover or failback replicates it

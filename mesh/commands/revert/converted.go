@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
@@ -18,11 +19,11 @@ import (
 // comparison finds such parts, so it does not matter how they were converted.
 
 // planAroundFolders plans the revert of a step, and assigns the folders of its snapshot to the parts in their places.
-func (p *Plan) planAroundFolders(ctx context.Context, outer *Step, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+func (p *Plan) planAroundFolders(ctx context.Context, outer *Step, r inplace.RevertRequest) (inplace.Reversion, error) {
 	r.Moved = &btrfs.Directories{}
 	for {
 		files, err := p.Pool.PlanRevert(ctx, r)
-		conflict, isConflict := errors.AsType[*btrfs.NestedConflictError](err)
+		conflict, isConflict := errors.AsType[*inplace.NestedConflictError](err)
 		if !isConflict || !conflict.IsFolder || p.Kind.IsTakeover() {
 			return files, err
 		}
@@ -54,7 +55,7 @@ func (p *Plan) previewFolders(outer *Step) error {
 	for _, rel := range outer.Live.Nested {
 		at := path.Join(outer.Path, rel)
 		isNewer := p.replaceNewerNotice(at, restore.PartMayGetFolder)
-		isHere := func(folder btrfs.ConvertedFolder) bool { return folder.InPlace && folder.Path == rel }
+		isHere := func(folder inplace.ConvertedFolder) bool { return folder.InPlace && folder.Path == rel }
 		if isNewer && slices.ContainsFunc(converted, isHere) && p.stepAt(at) == nil {
 			return errPartWithoutTask(problem.CodeShareExists, path.Join(outer.Live.Name, rel))
 		}

@@ -7,6 +7,7 @@ import (
 	"path"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
@@ -43,14 +44,14 @@ func (p *Plan) explainFolder(err error) error {
 	name := path.Join(root.Live.Name, p.Folder)
 	pattern := root.Snapshot.Provenance.Ignored.PatternFor(cmp.Or(p.Folder, root.dir))
 	switch {
-	case errors.Is(err, btrfs.ErrNoFolder) && pattern != "":
+	case errors.Is(err, inplace.ErrNoFolder) && pattern != "":
 		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",
 			root.Snapshot.Name, name, pattern).Hint(shell.Command("sudo btrmesh file versions %s", name))
-	case errors.Is(err, btrfs.ErrNoFolder):
+	case errors.Is(err, inplace.ErrNoFolder):
 		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", root.Snapshot.Name, name).
 			Fact("for a single file, use btrmesh restore").Hint(shell.Command("sudo btrmesh file versions %s", name))
-	case errors.Is(err, btrfs.ErrFolderBlocked):
-		return fail.BadDestination(name, btrfs.ErrFolderBlocked.Error())
+	case errors.Is(err, inplace.ErrFolderBlocked):
+		return fail.BadDestination(name, inplace.ErrFolderBlocked.Error())
 	}
 	return err
 }

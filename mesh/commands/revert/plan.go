@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/problem"
@@ -54,7 +55,7 @@ type Step struct {
 	// Set by stage.
 	To    btrfs.UUID // local UUID of snapshot; zero if a dry run has not fetched it
 	from  string     // the place that it comes from, unless it was local
-	Files btrfs.Reversion
+	Files inplace.Reversion
 	dir   string // see model.RevertedPart.From
 	outer *Step  // with dir: the step that stages the snapshot; nil for the root, or if an unfinished reversion has done so
 }
@@ -237,7 +238,7 @@ func (p *Plan) parts() []model.RevertedPart {
 // IsUnchanged reports whether a staged plan has no work.
 func (p *Plan) IsUnchanged() bool {
 	hasWork := func(s *Step) bool {
-		return s.HasSnapshot() && (s.To.IsZero() || !s.IsLive() || s.Live.Namesake || s.Files != btrfs.Reversion{})
+		return s.HasSnapshot() && (s.To.IsZero() || !s.IsLive() || s.Live.Namesake || s.Files != inplace.Reversion{})
 	}
 	return p.replaces == nil && !p.Kind.IsTakeover() && !slices.ContainsFunc(p.Steps, hasWork)
 }
@@ -249,7 +250,7 @@ func (p *Plan) Describe() Change {
 		Share: root.Live.Name, Pool: p.Pool.Name, Path: root.Live.Path, Snapshot: root.Snapshot.Name, Taken: root.Snapshot.Taken,
 		Folder: p.Folder, InPlace: true, Unchanged: p.IsUnchanged(), Notices: p.Notices, Plan: p.inPlace(),
 	}
-	var files btrfs.Reversion
+	var files inplace.Reversion
 	isCounted := true
 	for _, step := range p.Steps {
 		if !step.HasSnapshot() {
@@ -323,8 +324,8 @@ func (p *Plan) inPlace() restore.Plan {
 	return plan
 }
 
-func addReversions(a, b btrfs.Reversion) btrfs.Reversion {
-	return btrfs.Reversion{
+func addReversions(a, b inplace.Reversion) inplace.Reversion {
+	return inplace.Reversion{
 		Restored: a.Restored + b.Restored, Replaced: a.Replaced + b.Replaced, Removed: a.Removed + b.Removed,
 		Directories: a.Directories + b.Directories, Bytes: a.Bytes + b.Bytes, NeedBytes: a.NeedBytes + b.NeedBytes,
 	}

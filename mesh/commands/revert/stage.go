@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/ignore"
@@ -110,11 +111,11 @@ func (p *Plan) explain(step *Step, err error) error {
 		return problem.Errorf(problem.CodeShareInUse, "%s is the root file system of the running system.", step.Live.Name).
 			Fact("restore it beside the original, and boot from that").Hint(p.restoreBesideHint())
 	}
-	if conflict, ok := errors.AsType[*btrfs.NestedConflictError](err); ok {
+	if conflict, ok := errors.AsType[*inplace.NestedConflictError](err); ok {
 		return problem.Errorf(problem.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",
 			step.Snapshot.Name, path.Join(step.Live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
 	}
-	if conflict, ok := errors.AsType[*btrfs.IgnoredConflictError](err); ok {
+	if conflict, ok := errors.AsType[*inplace.IgnoredConflictError](err); ok {
 		return problem.Errorf(problem.CodeShareExists, "snapshot %s has a file where the folder %s is now, and that has ignored files.",
 			step.Snapshot.Name, shell.EscapePath(path.Join(step.Live.Name, conflict.Path))).
 			Fact("move that folder out of the share, then repeat the command")
@@ -219,7 +220,7 @@ func (s *Staging) keep(ctx context.Context, p *Plan, step *Step, c restore.Store
 // data that would be restored is damaged.
 func (s *Staging) compare(ctx context.Context, p *Plan, step *Step, to btrfs.UUID, ignored ignore.Filter) (err error) {
 	if step.IsLive() {
-		step.Files, err = p.planAroundFolders(ctx, step, btrfs.RevertRequest{
+		step.Files, err = p.planAroundFolders(ctx, step, inplace.RevertRequest{
 			Share: step.Live.Share, To: to, From: step.dir, Ignored: ignored, Keep: placeholders(p.parts(), step.Path),
 			Folder: p.folderOf(step), MayRemoveFolder: p.Kind == model.Undone,
 			Verify: !s.dry, Progress: s.progress.Percent(step.Live.Name, "checked"),
@@ -238,12 +239,12 @@ func (s *Staging) compare(ctx context.Context, p *Plan, step *Step, to btrfs.UUI
 }
 
 // countAll returns the changes of creating a subvolume from a snapshot, all of which must be readable.
-func (s *Staging) countAll(ctx context.Context, p *Plan, snapshot btrfs.UUID) (btrfs.Reversion, error) {
+func (s *Staging) countAll(ctx context.Context, p *Plan, snapshot btrfs.UUID) (inplace.Reversion, error) {
 	all, err := p.Pool.CountChanges(ctx, btrfs.CountRequest{After: snapshot})
 	if err != nil {
-		return btrfs.Reversion{}, err
+		return inplace.Reversion{}, err
 	}
-	files := btrfs.Reversion{Restored: all.Added, Bytes: all.Bytes}
+	files := inplace.Reversion{Restored: all.Added, Bytes: all.Bytes}
 	if s.dry {
 		return files, nil
 	}

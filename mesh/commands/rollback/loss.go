@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -140,7 +141,7 @@ func (in rollbackPool) lossesSinceReversal(ctx context.Context, live btrfs.Share
 	}
 	var losses []localLoss
 	for _, s := range since {
-		lost, files, err := revert.CountLost(ctx, in.Pool, btrfs.RevertRequest{Share: live, To: s.Local})
+		lost, files, err := revert.CountLost(ctx, in.Pool, inplace.RevertRequest{Share: live, To: s.Local})
 		if in.wasPruned(err, s) {
 			continue
 		}

@@ -5,37 +5,49 @@ import (
 	"errors"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 )
 
 // Converter turns the folders of a pool into subvolumes.
 type Converter interface {
-	FindFolder(ctx context.Context, name string) (btrfs.Folder, error)
-	PlanConversion(ctx context.Context, folder btrfs.Folder) (btrfs.Conversion, error)
-	Convert(ctx context.Context, folder btrfs.Folder, report func(btrfs.ConvertStep)) (btrfs.Conversion, error)
-	PendingConversions() ([]btrfs.PendingConversion, error)
-	SettleConversion(ctx context.Context, pending btrfs.PendingConversion, report func(btrfs.ConvertStep)) (btrfs.Conversion, error)
-	ConvertedFolders(share btrfs.Share) ([]btrfs.ConvertedFolder, error)
+	FindFolder(ctx context.Context, name string) (inplace.Folder, error)
+	PlanConversion(ctx context.Context, folder inplace.Folder) (inplace.Conversion, error)
+	Convert(ctx context.Context, folder inplace.Folder, report func(inplace.ConvertStep)) (inplace.Conversion, error)
+	PendingConversions() ([]inplace.PendingConversion, error)
+	SettleConversion(ctx context.Context, pending inplace.PendingConversion, report func(inplace.ConvertStep)) (inplace.Conversion, error)
+	ConvertedFolders(share btrfs.Share) ([]inplace.ConvertedFolder, error)
 }
 
-var _ Converter = (*btrfs.Pool)(nil)
+var (
+	_ Converter = (*inplace.Pool)(nil)
+	_ reverter  = (*inplace.Pool)(nil)
+)
+
+// inPlace adds the operations of package inplace to a btrfs pool. It returns other implementations unchanged.
+func inPlace(shares Shares) Shares {
+	if disk, ok := shares.(*btrfs.Pool); ok {
+		return inplace.On(disk)
+	}
+	return shares
+}
 
 // Converter returns false for a pool that has no folders, such as a vault.
 func (p *Pool) Converter() (Converter, bool) {
-	c, ok := p.direct().Shares.(Converter)
+	c, ok := inPlace(p.direct().Shares).(Converter)
 	return c, ok
 }
 
-// ConvertedFolders calls [btrfs.Pool.ConvertedFolders].
-func (p *Pool) ConvertedFolders(share btrfs.Share) ([]btrfs.ConvertedFolder, error) {
+// ConvertedFolders calls [inplace.Pool.ConvertedFolders].
+func (p *Pool) ConvertedFolders(share btrfs.Share) ([]inplace.ConvertedFolder, error) {
 	c, ok := p.Converter()
 	if !ok {
 		return nil, nil
 	}
-	return Read(p, func() ([]btrfs.ConvertedFolder, error) { return c.ConvertedFolders(share) })
+	return Read(p, func() ([]inplace.ConvertedFolder, error) { return c.ConvertedFolders(share) })
 }
 
-// PendingConversions calls [btrfs.Pool.PendingConversions].
-func (p *Pool) PendingConversions() ([]btrfs.PendingConversion, error) {
+// PendingConversions calls [inplace.Pool.PendingConversions].
+func (p *Pool) PendingConversions() ([]inplace.PendingConversion, error) {
 	c, ok := p.Converter()
 	if !ok {
 		return nil, nil
@@ -43,9 +55,9 @@ func (p *Pool) PendingConversions() ([]btrfs.PendingConversion, error) {
 	return Read(p, c.PendingConversions)
 }
 
-// CheckFolder calls [btrfs.Pool.CheckFolder].
-func (p *Pool) CheckFolder(folder btrfs.Folder) error {
-	disk, ok := p.direct().Shares.(*btrfs.Pool)
+// CheckFolder calls [inplace.Pool.CheckFolder].
+func (p *Pool) CheckFolder(folder inplace.Folder) error {
+	disk, ok := inPlace(p.direct().Shares).(*inplace.Pool)
 	if !ok {
 		return errors.ErrUnsupported
 	}

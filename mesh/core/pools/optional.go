@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 )
 
@@ -45,41 +46,41 @@ func (p *Pool) InodeFlags(ctx context.Context, s btrfs.Snapshot, since uint64) (
 
 // reverter is implemented by pools that can revert a share in place.
 type reverter interface {
-	PlanRevert(context.Context, btrfs.RevertRequest) (btrfs.Reversion, error)
-	Revert(context.Context, btrfs.RevertRequest) (btrfs.Reversion, error)
+	PlanRevert(context.Context, inplace.RevertRequest) (inplace.Reversion, error)
+	Revert(context.Context, inplace.RevertRequest) (inplace.Reversion, error)
 	CheckIdle(context.Context, btrfs.Share) error
 }
 
-// PlanRevert calls [btrfs.Pool.PlanRevert].
-func (p *Pool) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
-	pool, ok := p.direct().Shares.(reverter)
+// PlanRevert calls [inplace.Pool.PlanRevert].
+func (p *Pool) PlanRevert(ctx context.Context, r inplace.RevertRequest) (inplace.Reversion, error) {
+	pool, ok := inPlace(p.direct().Shares).(reverter)
 	if !ok {
-		return btrfs.Reversion{}, errors.ErrUnsupported
+		return inplace.Reversion{}, errors.ErrUnsupported
 	}
 	return pool.PlanRevert(ctx, r)
 }
 
-// Revert calls [btrfs.Pool.Revert].
-func (p *Pool) Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
-	pool, ok := p.direct().Shares.(reverter)
+// Revert calls [inplace.Pool.Revert].
+func (p *Pool) Revert(ctx context.Context, r inplace.RevertRequest) (inplace.Reversion, error) {
+	pool, ok := inPlace(p.direct().Shares).(reverter)
 	if !ok {
-		return btrfs.Reversion{}, errors.ErrUnsupported
+		return inplace.Reversion{}, errors.ErrUnsupported
 	}
 	return pool.Revert(ctx, r)
 }
 
 // CheckIdle calls [btrfs.Pool.CheckIdle].
 func (p *Pool) CheckIdle(ctx context.Context, share btrfs.Share) error {
-	pool, ok := p.direct().Shares.(reverter)
+	pool, ok := inPlace(p.direct().Shares).(reverter)
 	if !ok {
 		return errors.ErrUnsupported
 	}
 	return pool.CheckIdle(ctx, share)
 }
 
-// CheckFolderIdle calls [btrfs.Pool.CheckFolderIdle].
+// CheckFolderIdle calls [inplace.Pool.CheckFolderIdle].
 func (p *Pool) CheckFolderIdle(ctx context.Context, share btrfs.Share, folder string) error {
-	pool, ok := p.Shares.(interface {
+	pool, ok := inPlace(p.Shares).(interface {
 		CheckFolderIdle(context.Context, btrfs.Share, string) error
 	})
 	if !ok {

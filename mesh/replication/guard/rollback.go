@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/catalog"
@@ -34,7 +35,7 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 			return false, err
 		}
 		// A file that was brought back has a new inode, so only a comparison by name and content recognises it.
-		differences, err := r.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: received, To: e.Local, Moved: snap.Provenance.Moved()})
+		differences, err := r.pool.PlanRevert(ctx, inplace.RevertRequest{Share: received, To: e.Local, Moved: snap.Provenance.Moved()})
 		if err != nil {
 			return false, err
 		}
@@ -83,11 +84,11 @@ func (c comparison) noticeFolderReturn(ctx context.Context, v verdict, previous 
 }
 
 // planFolderReturn counts the changes that would return the folder of a pin from the state from to its pinned state.
-func (c comparison) planFolderReturn(ctx context.Context, from catalog.Entry, to newPin) (btrfs.Reversion, error) {
+func (c comparison) planFolderReturn(ctx context.Context, from catalog.Entry, to newPin) (inplace.Reversion, error) {
 	state := btrfs.Share{Name: from.Name, ID: cmp.Or(from.Received.ID, from.Source.ID), UUID: from.Local}
-	differences, err := c.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: state, To: to.Snapshot, Folder: to.Traces.Folder})
+	differences, err := c.pool.PlanRevert(ctx, inplace.RevertRequest{Share: state, To: to.Snapshot, Folder: to.Traces.Folder})
 	if err != nil {
-		return btrfs.Reversion{}, fmt.Errorf("compare a folder with its pinned state: %w", err)
+		return inplace.Reversion{}, fmt.Errorf("compare a folder with its pinned state: %w", err)
 	}
 	return differences, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
 )
@@ -85,8 +86,8 @@ func (n noShares) Snapshot(context.Context, btrfs.Share, string, time.Time) (btr
 	return btrfs.Snapshot{}, n.refuse()
 }
 
-func (n noShares) Revert(context.Context, btrfs.RevertRequest) (btrfs.Reversion, error) {
-	return btrfs.Reversion{}, n.refuse()
+func (n noShares) Revert(context.Context, inplace.RevertRequest) (inplace.Reversion, error) {
+	return inplace.Reversion{}, n.refuse()
 }
 
 func (n noShares) Receive(context.Context, receive.Spec, io.Reader) (receive.Received, error) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
@@ -161,9 +162,9 @@ func (d disk) CountChanges(ctx context.Context, r btrfs.CountRequest) (changes b
 }
 
 // PlanRevert counts the files of one snapshot that another lacks, so that the guard can recognise a rollback.
-func (d disk) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+func (d disk) PlanRevert(ctx context.Context, r inplace.RevertRequest) (inplace.Reversion, error) {
 	changes, err := d.CountChanges(ctx, btrfs.CountRequest{Before: r.To, After: r.Share.UUID, Moved: r.Moved})
-	return btrfs.Reversion{Restored: changes.Deleted, Replaced: changes.Modified}, err
+	return inplace.Reversion{Restored: changes.Deleted, Replaced: changes.Modified}, err
 }
 
 // delete deletes snapshots. Their data remains until the next prune.

@@ -12,13 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/machine/openfiles"
 )
 
 // revertPlan lists the files that a revert changes.
 type revertPlan struct {
-	btrfs.Reversion
+	inplace.Reversion
 	live    *volume
 	have    files // that the plan starts from
 	want    files
@@ -26,14 +27,14 @@ type revertPlan struct {
 	crashes int
 }
 
-// PlanRevert mirrors [btrfs.Pool.PlanRevert].
-func (f *Fake) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+// PlanRevert mirrors [inplace.Pool.PlanRevert].
+func (f *Fake) PlanRevert(ctx context.Context, r inplace.RevertRequest) (inplace.Reversion, error) {
 	plan, err := call(ctx, f, OpPlanRevert, func() (revertPlan, error) { return f.planRevert(r, btrfs.UUID{}) })
 	return plan.Reversion, fail("plan revert of", r.Share.Name, err)
 }
 
 // planRevert compares the two subvolumes, or uses the snapshot saved in place of the share. The caller must hold f.mu.
-func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, error) {
+func (f *Fake) planRevert(r inplace.RevertRequest, saved btrfs.UUID) (revertPlan, error) {
 	live, err := f.share("open share", r.Share)
 	if err != nil {
 		return revertPlan{}, err
@@ -44,7 +45,7 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 	}
 	want := to.files.wantedBy(r)
 	if r.From != "" && len(to.files.inFolder(r.From)) == 0 {
-		return revertPlan{}, btrfs.ErrNoFolder
+		return revertPlan{}, inplace.ErrNoFolder
 	}
 	for _, kept := range r.Keep {
 		if !fs.ValidPath(kept) || kept == "." {
@@ -55,7 +56,7 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 		if (r.Folder == "" || within(nested, r.Folder)) && want.occupies(nested) {
 			_, isFile := want[nested]
 			isFolder := !isFile && len(want.inFolder(nested)) > 0 && !slices.Contains(r.Keep, nested)
-			return revertPlan{}, &btrfs.NestedConflictError{Path: nested, IsFolder: isFolder}
+			return revertPlan{}, &inplace.NestedConflictError{Path: nested, IsFolder: isFolder}
 		}
 	}
 	plan := revertPlan{live: live, have: maps.Clone(live.files), want: want, crashes: f.crashes}
@@ -70,7 +71,7 @@ func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, 
 		plan.have = plan.have.inFolder(r.Folder)
 		plan.want = plan.want.inFolder(r.Folder)
 		if _, isFile := plan.want[r.Folder]; (isFile || len(plan.want) == 0) && !r.MayRemoveFolder {
-			return revertPlan{}, btrfs.ErrNoFolder
+			return revertPlan{}, inplace.ErrNoFolder
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(plan.have)) {
@@ -131,19 +132,19 @@ func (f files) occupies(dir string) bool {
 	return false
 }
 
-// Revert mirrors [btrfs.Pool.Revert]. It changes one file at a time and calls r.Progress after each,
+// Revert mirrors [inplace.Pool.Revert]. It changes one file at a time and calls r.Progress after each,
 // so cancellation, a crash or a fault with Bytes leaves the share partly reverted.
-func (f *Fake) Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+func (f *Fake) Revert(ctx context.Context, r inplace.RevertRequest) (inplace.Reversion, error) {
 	done, err := f.revert(ctx, r, f.faults.next(OpRevert))
 	return done, fail("revert", r.Share.Name, err)
 }
 
-func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (btrfs.Reversion, error) {
+func (f *Fake) revert(ctx context.Context, r inplace.RevertRequest, fault Fault) (inplace.Reversion, error) {
 	if err := fault.early(); err != nil {
-		return btrfs.Reversion{}, err
+		return inplace.Reversion{}, err
 	}
 	if ctx.Err() != nil {
-		return btrfs.Reversion{}, context.Cause(ctx)
+		return inplace.Reversion{}, context.Cause(ctx)
 	}
 	f.mu.Lock()
 	plan, err := f.planRevert(r, r.Saved)
@@ -152,19 +153,19 @@ func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (
 	}
 	f.mu.Unlock()
 	if err != nil {
-		return btrfs.Reversion{}, err
+		return inplace.Reversion{}, err
 	}
 	var restored int64
 	for i, name := range plan.names {
 		if ctx.Err() != nil {
-			return btrfs.Reversion{}, context.Cause(ctx)
+			return inplace.Reversion{}, context.Cause(ctx)
 		}
 		restored += int64(len(plan.want[name]))
 		if fault.Bytes > 0 && restored > fault.Bytes {
-			return btrfs.Reversion{}, fault.Err
+			return inplace.Reversion{}, fault.Err
 		}
 		if err := f.revertUnlessNewer(r, plan, name); err != nil {
-			return btrfs.Reversion{}, err
+			return inplace.Reversion{}, err
 		}
 		if r.Progress != nil {
 			r.Progress(int64(i+1), int64(len(plan.names)))
@@ -172,13 +173,13 @@ func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (
 	}
 	time.Sleep(fault.Pause) //nolint:forbidigo // the delay is the fault
 	if err := fault.late(); err != nil {
-		return btrfs.Reversion{}, err
+		return inplace.Reversion{}, err
 	}
 	return plan.Reversion, nil
 }
 
 // revertUnlessNewer saves a file that was rewritten since the plan, and leaves one that was added or deleted.
-func (f *Fake) revertUnlessNewer(r btrfs.RevertRequest, plan revertPlan, name string) error {
+func (f *Fake) revertUnlessNewer(r inplace.RevertRequest, plan revertPlan, name string) error {
 	f.mu.Lock()
 	now, exists := plan.live.files[name]
 	f.mu.Unlock()
@@ -245,7 +246,7 @@ func (f *Fake) PreviewIdle(ctx context.Context, share btrfs.Share, _ string) err
 	return err
 }
 
-// CheckFolderIdle mirrors [btrfs.Pool.CheckFolderIdle], with the faults of CheckIdle.
+// CheckFolderIdle mirrors [inplace.Pool.CheckFolderIdle], with the faults of CheckIdle.
 func (f *Fake) CheckFolderIdle(ctx context.Context, share btrfs.Share, _ string) error {
 	return f.CheckIdle(ctx, share)
 }
@@ -258,7 +259,7 @@ func (f files) inFolder(dir string) files {
 }
 
 // wantedBy returns the files of a snapshot that a revert gives to the share, by their paths there.
-func (f files) wantedBy(r btrfs.RevertRequest) files {
+func (f files) wantedBy(r inplace.RevertRequest) files {
 	wanted := files{}
 	for name, content := range f {
 		rel, isInside := strings.CutPrefix(name, r.From+"/")

@@ -10,11 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 )
 
 // changedShare returns a request to undo one rewrite, one deletion and two additions, and the files
 // that the share must have afterwards.
-func (b *fixture) changedShare() (btrfs.RevertRequest, map[string]string) {
+func (b *fixture) changedShare() (inplace.RevertRequest, map[string]string) {
 	b.Helper()
 	share := b.share("photos")
 	b.write("photos", "edited", "original")
@@ -26,7 +27,7 @@ func (b *fixture) changedShare() (btrfs.RevertRequest, map[string]string) {
 	b.noError("remove", b.from.RemoveFile("photos", "old/deleted"))
 	b.write("photos", "new/a", "x")
 	b.write("photos", "new/b", "y")
-	return btrfs.RevertRequest{Share: share, To: snap.UUID}, want
+	return inplace.RevertRequest{Share: share, To: snap.UUID}, want
 }
 
 func (b *fixture) hasFiles(share string, want map[string]string) bool {
@@ -40,7 +41,7 @@ func revertFollowsPlan(b *fixture) {
 	r, files := b.changedShare()
 	plan, err := b.reverter().PlanRevert(b.Context(), r)
 	b.noError("plan", err)
-	want := btrfs.Reversion{Restored: 1, Replaced: 1, Removed: 2, Directories: 2, Bytes: 16, NeedBytes: plan.NeedBytes}
+	want := inplace.Reversion{Restored: 1, Replaced: 1, Removed: 2, Directories: 2, Bytes: 16, NeedBytes: plan.NeedBytes}
 	if plan != want {
 		b.Errorf("the plan is %+v, want %+v", plan, want)
 	}
@@ -53,7 +54,7 @@ func revertFollowsPlan(b *fixture) {
 	}
 	again, err := b.reverter().Revert(b.Context(), r)
 	b.noError("revert again", err)
-	if again != (btrfs.Reversion{}) {
+	if again != (inplace.Reversion{}) {
 		b.Errorf("the second revert changed %+v", again)
 	}
 }
@@ -88,18 +89,18 @@ func revertSparesNested(b *fixture) {
 	b.noError("remove", b.from.RemoveFile("photos", "old/deleted"))
 	b.noError("create nested share", b.from.CreateShare("photos/old"))
 	_, err = b.reverter().PlanRevert(b.Context(), r)
-	if conflict, ok := errors.AsType[*btrfs.NestedConflictError](err); !ok || conflict.Path != "old" {
+	if conflict, ok := errors.AsType[*inplace.NestedConflictError](err); !ok || conflict.Path != "old" {
 		b.Errorf("PlanRevert() = %v, want a conflict at old", err)
 	}
 }
 
 func revertErrors(b *fixture) {
 	r, _ := b.changedShare()
-	_, err := b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: b.share("other").UUID})
+	_, err := b.reverter().Revert(b.Context(), inplace.RevertRequest{Share: r.Share, To: b.share("other").UUID})
 	b.wantError("revert to a writable subvolume", err, btrfs.ErrNotReadOnly)
-	_, err = b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: btrfs.UUID{1}})
+	_, err = b.reverter().Revert(b.Context(), inplace.RevertRequest{Share: r.Share, To: btrfs.UUID{1}})
 	b.wantError("revert to a missing subvolume", err, btrfs.ErrNotSubvolume)
-	_, err = b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: r.To, Keep: []string{"../x"}})
+	_, err = b.reverter().Revert(b.Context(), inplace.RevertRequest{Share: r.Share, To: r.To, Keep: []string{"../x"}})
 	b.wantError("keep a path outside the share", err, fs.ErrInvalid)
 	b.noError("freeze", b.reverter().Freeze(b.Context(), r.Share))
 	_, err = b.reverter().PlanRevert(b.Context(), r)
@@ -110,14 +111,14 @@ func revertErrors(b *fixture) {
 
 // Reverter is an optional extension of Volumes. Suite skips its cases for an implementation that lacks it.
 type Reverter interface {
-	PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
-	Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
+	PlanRevert(ctx context.Context, r inplace.RevertRequest) (inplace.Reversion, error)
+	Revert(ctx context.Context, r inplace.RevertRequest) (inplace.Reversion, error)
 	Freeze(ctx context.Context, share btrfs.Share) error
 }
 
 var (
 	_ Reverter = (*Fake)(nil)
-	_ Reverter = (*btrfs.Pool)(nil)
+	_ Reverter = (*inplace.Pool)(nil)
 )
 
 func (b *fixture) reverter() Reverter {

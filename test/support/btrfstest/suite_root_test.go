@@ -13,12 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 )
 
 // realPool implements Volumes on a real btrfs file system.
 type realPool struct {
-	*btrfs.Pool
+	*inplace.Pool
 	*receive.Target
 }
 
@@ -27,7 +28,7 @@ var _ Reverter = realPool{}
 func newRealPool(t *testing.T) Volumes {
 	t.Helper()
 	pool := NewPool(t, PoolOptions{})
-	return realPool{pool, receive.NewTarget(pool, slog.New(slog.DiscardHandler))}
+	return realPool{inplace.On(pool), receive.NewTarget(pool, slog.New(slog.DiscardHandler))}
 }
 
 func (p realPool) full(share, path string) string { return filepath.Join(p.Path(), share, path) }
