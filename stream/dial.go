@@ -153,12 +153,12 @@ func (e *Endpoint) dialLink(ctx context.Context, over *quic.Transport, peer cert
 	l := newLink(conn, peer, true)
 	mine := e.greeting()
 	h, err := exchange[wire.Hello](ctx, l, wire.KindGreet, mine)
-	if err == nil && !h.Protocol.Meets(e.protocol) {
-		err = &wire.ProtocolError{Ours: e.protocol, Theirs: h.Protocol}
+	if err == nil {
+		err = e.protocol.CheckPeer(h.Protocol, h.Version)
 	}
 	if err != nil {
 		l.close(wire.CodeCancelled, "no greeting")
-		return nil, identifyProtocol1(err)
+		return nil, err
 	}
 	l.greet(mine, h)
 	return l, nil

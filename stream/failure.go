@@ -9,21 +9,6 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// errHeaderRejected means that the peer did not understand the first bytes of a TCP connection.
-var errHeaderRejected = errors.New("the peer rejected the connection header")
-
-// identifyProtocol1 adds the peer's protocol to the error of a greeting or a tunnel header.
-// Protocol 1 rejects anything that starts with wire.StreamMark. Every later protocol replies with
-// its range, so a rejection without a range identifies protocol 1.
-func identifyProtocol1(err error) error {
-	mismatch, ok := errors.AsType[*wire.ProtocolError](err)
-	streamRejected := ok && mismatch.Theirs == wire.Range{}
-	if streamRejected || errors.Is(err, errHeaderRejected) {
-		return &wire.ProtocolError{Ours: wire.Protocol(), Theirs: wire.Range{Min: 1, Max: 1}}
-	}
-	return err
-}
-
 // dialFailures remembers why the latest attempt to connect to each peer failed. The zero value is
 // ready, and it is safe for concurrent use.
 type dialFailures struct {
@@ -34,9 +19,11 @@ type dialFailures struct {
 type failedDial struct {
 	began time.Time
 	err   error
+	// mismatch outlasts later failures, because a peer behind a NAT shows its version only when it dials.
+	mismatch *wire.ProtocolError
 }
 
-// record notes the outcome of an attempt to connect to peer.
+// record notes the outcome of an attempt to connect, by either side.
 func (f *dialFailures) record(peer certs.ID, began time.Time, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -47,7 +34,11 @@ func (f *dialFailures) record(peer certs.ID, began time.Time, err error) {
 	if f.peers == nil {
 		f.peers = map[certs.ID]failedDial{}
 	}
-	f.peers[peer] = failedDial{began, err}
+	mismatch, isMismatch := errors.AsType[*wire.ProtocolError](err)
+	if !isMismatch {
+		mismatch = f.peers[peer].mismatch
+	}
+	f.peers[peer] = failedDial{began, err, mismatch}
 }
 
 func (f *dialFailures) of(peer certs.ID) failedDial {
@@ -56,14 +47,10 @@ func (f *dialFailures) of(peer certs.ID) failedDial {
 	return f.peers[peer]
 }
 
-// Incompatible reports whether the latest attempt to connect to peer reached it but found no
-// common protocol. If so, it also returns the protocols that peer speaks.
-func (e *Endpoint) Incompatible(peer certs.ID) (wire.Range, bool) {
-	mismatch, ok := errors.AsType[*wire.ProtocolError](e.failures.of(peer).err)
-	if !ok {
-		return wire.Range{}, false
-	}
-	return mismatch.Theirs, true
+// Incompatible returns the reason if the latest greeting of peer showed that the two programs cannot work together. Otherwise it
+// returns nil.
+func (e *Endpoint) Incompatible(peer certs.ID) *wire.ProtocolError {
+	return e.failures.of(peer).mismatch
 }
 
 // UnansweredAt returns when the latest attempt to connect to peer began, if the peer answered on no

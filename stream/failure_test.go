@@ -27,7 +27,7 @@ func serveProtocol1(t *testing.T, listener *quic.Listener) {
 	newFrameStream(greeting).abandon(wire.CodeProtocol)
 }
 
-func TestEndpoint_IdentifiesProtocol1(t *testing.T) {
+func TestEndpoint_RejectedGreetingIsIncompatible(t *testing.T) {
 	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		self, peer := f.nodes[0], f.nodes[1]
@@ -44,19 +44,15 @@ func TestEndpoint_IdentifiesProtocol1(t *testing.T) {
 
 		_, err = self.Ping(t.Context(), peer.id)
 		server.Wait()
-		want := wire.Range{Min: 1, Max: 1}
-		if mismatch, ok := errors.AsType[*wire.ProtocolError](err); !ok || mismatch.Theirs != want {
-			t.Errorf("Ping = %v, want a mismatch with protocol 1", err)
-		}
-		if got, ok := self.Incompatible(peer.id); !ok || got != want {
-			t.Errorf("Incompatible = %v, %t; want %v", got, ok, want)
+		if mismatch, ok := errors.AsType[*wire.ProtocolError](err); !ok || self.Incompatible(peer.id) != mismatch {
+			t.Errorf("Ping = %v, Incompatible = %v; want the same mismatch", err, self.Incompatible(peer.id))
 		}
 
 		// The upgraded peer connects by itself.
 		if _, err := peer.Ping(t.Context(), self.id); err != nil {
 			t.Fatal(err)
 		}
-		if _, ok := self.Incompatible(peer.id); ok {
+		if self.Incompatible(peer.id) != nil {
 			t.Error("the peer is still incompatible after its upgrade")
 		}
 	})

@@ -159,7 +159,7 @@ func TestQuery_SharesConnection(t *testing.T) {
 			t.Fatalf("links %+v", links)
 		}
 		l := links[0]
-		if l.Peer != b.id || l.Name != "nas-1" || l.Version != "1.0" || l.Addr != b.addr || l.RTT < 2*latency {
+		if l.Peer != b.id || l.Name != "nas-1" || l.Version != "1.3.0" || l.Addr != b.addr || l.RTT < 2*latency {
 			t.Errorf("link %+v", l)
 		}
 	})

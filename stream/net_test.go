@@ -223,7 +223,7 @@ func (f *testNet) attach(id *certs.Identity, conn net.PacketConn) {
 	n.packet = func(certs.ID, netip.AddrPort, []byte) {}
 	n.gossip = func(certs.ID, net.Conn) {}
 	c := Config{
-		Identity: id, Name: func() string { return name }, Version: "1.0", Conn: conn,
+		Identity: id, Name: func() string { return name }, Version: "1.3.0", Conn: conn,
 		Member:  func(peer certs.ID) bool { return f.seesAsMember(id.ID(), peer) },
 		Removed: f.whyRemoved,
 		Records: n.records,

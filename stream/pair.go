@@ -124,8 +124,11 @@ func readJoin(w *frameStream, conn *quic.Conn, peer certs.ID) (wire.JoinRequest,
 	if err != nil {
 		return wire.JoinRequest{}, err
 	}
-	if !j.Protocol.Meets(wire.Protocol()) {
-		mismatch := &wire.ProtocolError{Ours: wire.Protocol(), Theirs: j.Protocol}
+	if wire.IsTooOld(j.Hello.Version) { // the joiner shows this text to its owner
+		text := fmt.Sprintf("btrmesh %s is too old to join this mesh: upgrade btrmesh on the joining appliance", j.Hello.Version)
+		return wire.JoinRequest{}, &wire.Refusal{Code: wire.ProtocolMismatch, Text: text}
+	}
+	if mismatch := wire.Protocol().CheckPeer(j.Protocol, j.Hello.Version); mismatch != nil {
 		return wire.JoinRequest{}, &wire.Refusal{Code: wire.ProtocolMismatch, Text: mismatch.Error()}
 	}
 	state := conn.ConnectionState().TLS
@@ -163,8 +166,8 @@ type Confirm func(ctx context.Context, consent []byte) error
 // (64 bytes or empty), which tells the inviter to do the same. If the confirmation is lost, join
 // again. The connection closes when Confirm returns or ctx ends.
 //
-// The error wraps *wire.Refusal, ErrProof, *UnreachableError, *GatewayError or, if a different appliance answered,
-// *certs.MismatchError.
+// The error wraps *wire.Refusal, *wire.ProtocolError, ErrProof, *UnreachableError, *GatewayError or, if a different appliance
+// answered, *certs.MismatchError.
 func (e *Endpoint) Join(
 	ctx context.Context, addr string, inv certs.Invite, me wire.JoinHello,
 ) (wire.JoinAnswer, Confirm, error) {
@@ -226,6 +229,9 @@ func (e *Endpoint) requestJoin(
 	}
 	if !certs.Equal(a.Proof, inv.Key().Inviter(exporter, inviter, e.self)) {
 		return wire.JoinAnswer{}, nil, ErrProof
+	}
+	if err := e.protocol.CheckPeer(e.protocol, a.Version); err != nil { // the inviter has compared the protocols
+		return wire.JoinAnswer{}, nil, err
 	}
 	if a.Records, err = receiveRecords(w); err != nil {
 		return wire.JoinAnswer{}, nil, requestError(ctx, inviter, err)

@@ -86,7 +86,7 @@ func TestJoin_ValidInvite(t *testing.T) {
 			confirmed = id
 			return nil
 		}
-		me := wire.JoinHello{Name: "nas-b", Version: "1.0"}
+		me := wire.JoinHello{Name: "nas-b", Version: "1.3.0"}
 		answer, confirm, err := m.j.Join(t.Context(), m.a.addr, m.inv, me)
 		if err != nil {
 			t.Fatal(err)

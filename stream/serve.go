@@ -147,18 +147,29 @@ func (e *Endpoint) serveGreet(l *link, w *frameStream) error {
 	if err != nil {
 		return err
 	}
-	meets, mine := h.Protocol.Meets(e.protocol), e.greeting()
-	if meets {
-		l.greet(mine, h) // must precede the reply, which lets the dialler send requests
+	if mismatch := e.protocol.CheckPeer(h.Protocol, h.Version); mismatch != nil {
+		e.failures.record(l.peer, l.since, mismatch)
+		return w.send(e.refusingGreeting(h))
 	}
+	mine := e.greeting()
+	l.greet(mine, h) // must precede the reply, which lets the dialler send requests
 	if err := w.send(mine); err != nil {
 		return err
 	}
-	if meets { // otherwise the dialler detects the mismatch from our reply
-		e.connected(l)
-		e.dials.notify()
-	}
+	e.connected(l)
+	e.dials.notify()
 	return nil
+}
+
+// refusingGreeting returns the reply to an incompatible dialler. It offers only protocols that the dialler lacks, so that the
+// dialler hangs up and tells its owner which side to upgrade.
+func (e *Endpoint) refusingGreeting(theirs wire.Hello) wire.Hello {
+	mine := e.greeting()
+	if theirs.Protocol.Meets(mine.Protocol) {
+		next := theirs.Protocol.Max + 1
+		mine.Protocol = wire.Range{Min: next, Max: next}
+	}
+	return mine
 }
 
 // serveQuery answers one query.

@@ -198,7 +198,7 @@ func statusError(peer certs.ID, code uint64) error {
 	case wire.CodeGoodbye:
 		return ErrGoodbye
 	case wire.CodeProtocol:
-		return errHeaderRejected
+		return &wire.ProtocolError{Ours: wire.Protocol()}
 	default:
 		return fmt.Errorf("refused with code %d", code)
 	}

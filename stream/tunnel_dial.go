@@ -45,7 +45,7 @@ func (e *Endpoint) dialTunnel(ctx context.Context, peer certs.ID) (*link, error)
 func (e *Endpoint) tryTunnel(ctx context.Context, peer certs.ID, addr netip.AddrPort) (*link, error) {
 	c, err := e.tryTCPConn(ctx, peer, addr, tunnelHeader())
 	if err != nil {
-		return nil, identifyProtocol1(err)
+		return nil, err
 	}
 	return e.dialInTunnel(ctx, c)
 }

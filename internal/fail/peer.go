@@ -102,6 +102,11 @@ func UnknownProtocol(appliance string, ours uint8) *problem.Error {
 	return problem.Fail(problem.CodeProtocolMismatch, "appliance", appliance, "ours", ours)
 }
 
+// PeerTooOld reports that the version of an appliance cannot be a member.
+func PeerTooOld(appliance, version string) *problem.Error {
+	return problem.Fail(problem.CodeProtocolMismatch, "appliance", appliance, "version", version)
+}
+
 // ProtocolMismatch reports that two appliances share no protocol, and which one to upgrade.
 func ProtocolMismatch(appliance string, theirs, ours uint8, outdated string) *problem.Error {
 	return problem.Fail(problem.CodeProtocolMismatch,

@@ -252,6 +252,8 @@ var table = []row{
 	{CodePeerRemoved, ExitNotAllowed, "{joiner} was {gone}.\n" +
 		"to rejoin, it needs a new identity: stop btrmesh, remove its state directory, start it, and use a new invite\n" +
 		"hint: on {inviter}: sudo btrmesh pair invite"},
+	{CodeProtocolMismatch, ExitConflict, "{appliance} runs btrmesh {version}, which is too old: upgrade btrmesh on {appliance}.\n" +
+		"hint: btrmesh version --all"},
 	{CodeProtocolMismatch, ExitConflict, "{appliance} speaks protocol {theirs}, this daemon needs {ours}: " +
 		"upgrade btrmesh on {outdated}.\nhint: btrmesh version --all"},
 	{CodeProtocolMismatch, ExitConflict, "{appliance} speaks protocol {theirs}, this daemon needs {ours}.\n" +

@@ -162,8 +162,9 @@ func (a *API) Versions(ctx context.Context, _ control.None) ([]control.Appliance
 		if !view.Online {
 			v.State, v.AsOf = absenceOf(view), view.Seen.UTC()
 		}
-		if theirs, ok := a.Net.Incompatible(m.ID); ok {
-			v.State, v.Protocol, v.LeastProtocol = control.Incompatible, int64(theirs.Max), int64(theirs.Min)
+		if mismatch := a.Net.Incompatible(m.ID); mismatch != nil {
+			v.State, v.Protocol, v.LeastProtocol = control.Incompatible, int64(mismatch.Theirs.Max), int64(mismatch.Theirs.Min)
+			v.Version = cmp.Or(shell.Plain(mismatch.Version), v.Version)
 		}
 		list = append(list, v)
 	}

@@ -44,11 +44,7 @@ func (a *API) explainJoin(err error, address string) *problem.Error {
 	if half, ok := errors.AsType[*membership.UnconfirmedError](err); ok {
 		return fail.JoinUnconfirmed(half.Inviter, half.Err)
 	}
-	failure := runs.Explainer{Here: a.Name(), There: host}.Explain(err)
-	if errors.Is(err, stream.ErrLost) { // a protocol 1 inviter hangs up without giving a reason
-		return failure.Fact("if \"btrmesh version\" on %s shows protocol 1, upgrade btrmesh there first", host)
-	}
-	return failure
+	return runs.Explainer{Here: a.Name(), There: host}.Explain(err)
 }
 
 // explainRefusedJoin converts the inviter's refusal into a user-facing error. Like runs.Explainer,

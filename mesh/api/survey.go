@@ -115,8 +115,8 @@ func survey[T any](
 // fails, it returns the cached items and the time at which they were fetched.
 func queryMember[T any](ctx context.Context, a *API, m certs.Member, req places.Request) (items []T, at time.Time) {
 	why := absenceOf(a.Peers.Get(m.ID))
-	if _, incompatible := a.Net.Incompatible(m.ID); incompatible {
-		why = "no common protocol"
+	if a.Net.Incompatible(m.ID) != nil {
+		why = "incompatible version"
 	}
 	if a.Peers.Get(m.ID).Online {
 		items, err := fetchCached[T](ctx, a, m.ID, req)

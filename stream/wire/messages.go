@@ -10,8 +10,9 @@ import (
 // most maxFrame bytes long. Unknown keys are ignored and missing keys decode as zero.
 //
 // Appliances are upgraded one at a time, so each release also supports the previous release's
-// protocol. Both sides announce their versions in Hello and stay connected if the ranges overlap. A
-// change that a new key cannot express needs a new version; mixed pairs then use the older one.
+// protocol. Both sides announce their versions in Hello and stay connected if the ranges overlap,
+// unless one of them IsTooOld. A change that a new key cannot express needs a new version; mixed
+// pairs then use the older one.
 // testdata has sample messages for every supported version.
 //
 // A run uses a KindSession stream. The source leads, regardless of which side dialled:
@@ -62,6 +63,7 @@ const (
 // Bounds of message fields.
 const (
 	maxName     = 255      // bytes of a name, version or address
+	maxVersion  = 64       // bytes of a version in an error
 	maxPath     = 4096     // bytes of a path
 	maxPosition = 128      // bytes of a position in a send stream
 	maxBody     = 60 << 10 // bytes of a query's or answer's body

@@ -11,12 +11,42 @@ type Range struct {
 	Max uint8 `cbor:"2,keyasint"`
 }
 
-// ProtocolError reports that two appliances have no protocol version in common. Theirs is zero if
-// the peer did not announce its range.
-type ProtocolError struct{ Ours, Theirs Range }
+// The oldest release that can be a member. Its predecessors announce the same protocol, but lack messages that this program needs.
+const (
+	oldestMajor = 1
+	oldestMinor = 3
+)
 
-// Error gives both ranges.
+// IsTooOld reports whether the version of a program names a release that cannot be a member. It ignores all that follows the minor
+// number. A version that does not begin with MAJOR.MINOR belongs to a development build, and is not too old.
+func IsTooOld(version string) bool {
+	var major, minor uint
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
+		return false
+	}
+	return major < oldestMajor || (major == oldestMajor && minor < oldestMinor)
+}
+
+// CheckPeer returns a *ProtocolError unless a program that speaks r can work with a peer that has announced theirs and version.
+func (r Range) CheckPeer(theirs Range, version string) error {
+	if theirs.Meets(r) && !IsTooOld(version) {
+		return nil
+	}
+	return &ProtocolError{Ours: r, Theirs: theirs, Version: Clip(version, maxVersion)}
+}
+
+// ProtocolError reports that two appliances have no protocol version in common, or that the peer is too old. Theirs and Version
+// are zero if the peer did not announce them.
+type ProtocolError struct {
+	Ours, Theirs Range
+	Version      string // of the peer's program
+}
+
+// Error gives the peer's version if that is too old, and otherwise both ranges.
 func (e *ProtocolError) Error() string {
+	if IsTooOld(e.Version) {
+		return fmt.Sprintf("the peer runs btrmesh %s, this daemon needs %d.%d.0 or later", e.Version, oldestMajor, oldestMinor)
+	}
 	if e.Theirs == (Range{}) {
 		return fmt.Sprintf("the peer does not speak protocol %d", e.Ours.Max)
 	}

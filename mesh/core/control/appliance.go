@@ -206,5 +206,5 @@ type ApplianceVersion struct {
 	AsOf          time.Time `json:"as_of,omitzero"`           // time of cached data; zero if current
 }
 
-// Incompatible is the state of an appliance that is reachable but shares no protocol with this one.
+// Incompatible is the state of an appliance that is reachable but is too old or too new for this one.
 const Incompatible = "incompatible"

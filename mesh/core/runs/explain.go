@@ -16,6 +16,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/hook"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
@@ -219,6 +220,9 @@ func (e Explainer) Explain(err error) *problem.Error {
 
 // protocolMismatch names the appliance that needs an upgrade.
 func (e Explainer) protocolMismatch(err *wire.ProtocolError) *problem.Error {
+	if wire.IsTooOld(err.Version) {
+		return fail.PeerTooOld(e.There, shell.Plain(err.Version))
+	}
 	if err.Theirs == (wire.Range{}) {
 		return fail.UnknownProtocol(e.There, err.Ours.Max)
 	}

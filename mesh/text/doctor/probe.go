@@ -141,7 +141,7 @@ func otherThan(kind transfer.Kind) transfer.Kind {
 func (svc *Service) checkVersions(ctx context.Context, others []control.Appliance) (list []control.Condition) {
 	for _, p := range others {
 		p = svc.View.WithProtocol(p) // checkReach may just have found a mismatch
-		if apiview.IsCompatible(p) {
+		if p.State != control.Incompatible {
 			list = append(list, versionConditions(svc, ctx, []control.Appliance{p})...)
 			continue
 		}

@@ -169,7 +169,7 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 				"To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
 			p.Name, p.Removal.By, p.Removal.At.In(zone).Format(time.DateOnly)))
 	}
-	if !apiview.IsCompatible(p) {
+	if p.State == control.Incompatible {
 		list = append(list, apiview.IncompatibleCondition(p))
 	}
 	if p.State == control.Offline && !p.Away {
