@@ -146,12 +146,10 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		Link:   func() string { return n.web.RemoteURL() },
 		Reword: func(text string) string { return n.services.View.Glossary().ForTerminal(text) },
 	}
-	n.api = api.Over(api.Engine{
-		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: n.setName,
-		Store: n.store, Pools: n.pools, Wanted: cfg.Pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
-		Members: n.members, Peers: n.peers, Net: n.net, Events: n.events, Log: n.log, WakeUp: n.wakeUp, Now: n.now, Zone: cfg.Zone,
-		Noted: n.configConditions, Limitations: n.host.Limitations, StreamVersion: n.host.StreamVersion, Build: cfg.Version, Started: n.started,
-		Teller: n.alerts,
+	n.api = api.New(api.Engine{
+		Me: n.me, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Build: cfg.Version, Started: n.started,
+		Store: n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Limits: n.limits, Teller: n.alerts,
+		Members: n.members, Peers: n.peers, Net: n.net, Events: n.events, Log: n.log, Now: n.now, Zone: cfg.Zone,
 	}, n.services)
 	n.alerts.Summarize = n.api.ReportSummary
 	n.api.Routes(n.control)

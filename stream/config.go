@@ -185,8 +185,7 @@ func meshConfig(hold bool) *quic.Config {
 	return c
 }
 
-// quietConfig is like meshConfig with rare keep-alives. Earlier releases accept an idle timeout of only 30 s,
-// and quic-go then sends a keep-alive after half of that.
+// quietConfig is like meshConfig with rare keep-alives.
 func quietConfig() *quic.Config {
 	c := meshConfig(false)
 	c.MaxIdleTimeout, c.KeepAlivePeriod = slowIdle, SlowKeepAlive

@@ -20,11 +20,8 @@ type FileHandler interface {
 	ServeFiles(ctx context.Context, peer certs.ID, request []byte, response io.Writer) error
 }
 
-// ErrFilesUnsupported means that the peer does not know wire.KindFiles.
-var ErrFilesUnsupported = errors.New("its version of btrmesh cannot serve single files; upgrade it")
-
 // ReadFiles sends a request to the peer's FileHandler and calls read once with the response. It
-// returns the error of read, ErrFilesUnsupported, or one of the errors of Query.
+// returns the error of read, or one of the errors of Query.
 func (e *Endpoint) ReadFiles(ctx context.Context, peer certs.ID, request []byte, read func(io.Reader) error) error {
 	var readErr error
 	err := e.onSettled(ctx, peer, func(l *link) error {
@@ -39,9 +36,6 @@ func (e *Endpoint) ReadFiles(ctx context.Context, peer certs.ID, request []byte,
 			_, err = wire.Expect[wire.FileData](w.stream)
 		}
 		err = requestError(ctx, peer, err)
-		if _, unknownKind := errors.AsType[*wire.ProtocolError](err); unknownKind {
-			return ErrFilesUnsupported
-		}
 		if err == nil {
 			readErr = readResponse(ctx, peer, w, read) // not returned, because a retry would repeat data
 		}
@@ -133,7 +127,7 @@ func (r *fileReader) Read(p []byte) (int, error) {
 func (e *Endpoint) serveFiles(ctx context.Context, l *link, w *frameStream) error {
 	handler, ok := e.c.Handler.(FileHandler)
 	if !ok {
-		return ErrFilesUnsupported
+		return errors.ErrUnsupported
 	}
 	request, err := wire.Expect[wire.FileData](w.stream)
 	if err != nil {

@@ -29,7 +29,7 @@ var systemClockUsers = map[string][]string{
 	"replication/places/fetch.go":       {"awaitSnapshot"},
 	"commands/hosting/hosting.go":       {"Expire"},
 	"facts/inventory/recent.go":         {"stamp", "age"},
-	"facts/inventory/firstcopy.go":      {"markFirstCopies", "IsAdvancing"},
+	"facts/inventory/firstcopy.go":      {"markFirstCopies"},
 	"facts/progress/progress.go":        {"Current", "batchOf"},
 	"text/warning/condition.go":         {"rejections"},
 	"text/warning/service.go":           {"Poll", "judge"},

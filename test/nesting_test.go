@@ -16,9 +16,9 @@ func buildsTree(pkg string) bool {
 	return strings.HasPrefix(pkg, "btrfs") || isInFolder(pkg, "mesh/facts/shares", "mesh/facts/inventory", "mesh/facts/sharetree")
 }
 
-// servesEarlierReleases reports whether a file handles the data or the Go API of releases that have only names.
+// servesEarlierReleases reports whether a file handles the data of releases that have only names.
 func servesEarlierReleases(file string) bool {
-	return filepath.Base(file) == "legacy.go" || filepath.Base(file) == "deprecated.go"
+	return filepath.Base(file) == "legacy.go"
 }
 
 //test:full

@@ -16,11 +16,9 @@ func returnsValues(name string) bool {
 		"mesh/core/event", "mesh/core/operation", "mesh/core/clock")
 }
 
-// controlExceptions lists the names of package control that a service needs, because released daemons exchange their
-// lists in the types of the API.
+// controlExceptions lists the names of package control that a service needs.
 var controlExceptions = map[string][]string{
-	"mesh/replication/places":    {"HistoryRequest", "Replica", "Snapshot", "StateFailed"},
-	"mesh/facts/inventory":       {"Replica", "Task", "StateFailed", "StatePromoted", "StateRefused"},
+	"mesh/replication/places":    {"HistoryRequest"},                         // members send it to each other
 	"mesh/cluster/contact":       {"PoolReadOnly"},                           // the state of a pools.View
 	"mesh/replication/vaultpool": {"PoolOpen", "PoolAbsent", "PoolReadOnly"}, // the same
 	"mesh/commands/files":        {"IsRoot"},                                 // the caller's role

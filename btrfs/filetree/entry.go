@@ -90,8 +90,7 @@ type Entry struct {
 	Xattrs   []Xattr `cbor:"6,keyasint,omitempty"`
 	HardLink string  `cbor:"7,keyasint,omitzero"` // in [Tree.Send], an earlier entry with the same inode
 
-	// Holes lists large holes, for a sink that must know them in advance. Only [Tree.Send] sets it, and older
-	// releases do not.
+	// Holes lists large holes, for a sink that must know them in advance. Only [Tree.Send] sets it.
 	Holes []Extent `cbor:"8,keyasint,omitempty"`
 }
 

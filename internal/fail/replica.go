@@ -54,9 +54,3 @@ func ReplicaNotFound(replica, near string) *problem.Error {
 func AlreadyPromoted(replica string, since time.Time, share string, every uint32) *problem.Error {
 	return problem.Fail(problem.CodeReplicaPromoted, "replica", replica, "since", since, "share", share, "every", every)
 }
-
-// RepairUnsupported reports that the source of a damaged replica is too old to take part in a repair.
-func RepairUnsupported(replica, source, hint string) *problem.Error {
-	return problem.Errorf(problem.CodeProtocolMismatch,
-		"%s is damaged, and btrmesh on %s is too old to repair it. Upgrade it, or send a full copy.", replica, source).Hint(hint)
-}

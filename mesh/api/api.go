@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/alert"
@@ -25,36 +24,24 @@ import (
 
 // Engine holds the components of the appliance that an API controls.
 type Engine struct {
-	Me            certs.ID
-	StateDir      string // holds the store and store files that were set aside; empty in tests
-	KeyFile       string // path of the appliance's private key
-	Name          func() string
-	Rename        func(string)
-	Store         *state.Store
-	Pools         *pools.Set
-	Wanted        []pools.Place // configured pools; empty means all detected pools
-	Runs          *runs.Set
-	Steps         *runs.Steps
-	Fresh         *runs.Fresh
-	Limits        *runs.Limits
-	Members       *membership.Registry
-	Peers         *peers.Set
-	Net           *stream.Endpoint
-	Events        *Events
-	Teller        *alert.Teller // may be nil
-	Log           *slog.Logger
-	WakeUp        func()                                  // wakes the scheduler
-	MayTakeBack   func(context.Context, state.Task) error // asks the target whether a handover can be undone
-	Now           func() time.Time                        // wall clock; nil means that of the system
-	Zone          func() *time.Location                   // current time zone for task windows
-	Noted         func() []control.Condition              // configuration warnings
-	Limitations   []control.Condition                     // features that this machine lacks
-	StreamVersion uint32                                  // highest send stream version of the kernel
-	Build         string                                  // version of the program
-	Started       time.Time
-
-	Preview func(context.Context, state.Task) (runs.Preview, error)                // estimates the first run of a new task
-	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error) // takes a snapshot for a task
+	Me      certs.ID
+	KeyFile string // path of the appliance's private key
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Runs    *runs.Set
+	Steps   *runs.Steps
+	Limits  *runs.Limits
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Events  *Events
+	Teller  *alert.Teller // may be nil
+	Log     *slog.Logger
+	Now     func() time.Time      // wall clock; nil means that of the system
+	Zone    func() *time.Location // current time zone for task windows
+	Build   string                // version of the program
+	Started time.Time
 }
 
 // API has one method per route of the local API. Each resolves names, calls a
@@ -66,8 +53,8 @@ type API struct {
 	svc *services.Set
 }
 
-// Over returns the API of an appliance whose services are already built.
-func Over(e Engine, svc *services.Set) *API {
+// New returns the API of an appliance.
+func New(e Engine, svc *services.Set) *API {
 	e.Now = wallclock.InUTC(e.Now)
 	return &API{Engine: e, svc: svc}
 }

@@ -86,9 +86,6 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 		return shell.Command("to resume its replication, on %s: sudo btrmesh task enable %s", n.Appliance, n.Task), true
 	case restore.SourceOffline:
 		return n.Appliance + " cannot be reached; whatever was written there after the last snapshots stays there", true
-	case restore.SourceTooOld:
-		return fmt.Sprintf("%s runs an older release, and refuses new copies of %s until you delete its read-only share %s",
-			n.Appliance, subject, n.Names[0]), true
 	case restore.NotHandedOver:
 		return fmt.Sprintf("%s still has %s in use, and its latest changes stay there. %s",
 			n.Appliance, btrfs.Some(n.Names), n.Next), true

@@ -36,7 +36,7 @@ func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (a
 		return a.localShares(ctx)
 	case places.Tasks:
 		tasks, err := a.Tasks(ctx, control.TasksRequest{})
-		// An older member would count a local-only task as a copy.
+		// A local-only task concerns no other member.
 		return seq.Filter(tasks, func(t control.Task) bool { return !t.LocalOnly }), err
 	case places.Replicas:
 		return a.localReplicas(ctx)
@@ -47,7 +47,7 @@ func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (a
 		if err := a.svc.Recovery.AdmitSuccessors(ctx); err != nil { // the peer may just have joined
 			a.Log.Warn("successor not admitted", "err", err)
 		}
-		listing, err := a.svc.Holders.Holdings(ctx, peer, req.Brief)
+		listing, err := a.svc.Holders.Holdings(ctx, peer)
 		return noteGaps(ctx, listing), err
 	case places.Records:
 		return a.svc.Holders.Records(ctx, peer, req.Replica)

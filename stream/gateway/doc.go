@@ -14,6 +14,5 @@
 // The gateway only accepts connections. It never dials.
 //
 // A gateway joins TCP connections, and knows only keys. The existing tunnel and lanes run inside, so TLS stays pinned. The
-// holder of a code calls with a key derived from it. Members announce their gateways among their addresses, in a form that
-// earlier releases pass on.
+// holder of a code calls with a key derived from it. Members announce their gateways among their addresses.
 package gateway

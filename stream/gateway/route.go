@@ -14,8 +14,8 @@ type Route struct {
 	Addresses []string // host:port
 }
 
-// An appliance announces gateways among its addresses, because older releases pass those on unchanged. They accept
-// only the form host:port, and ignore an entry whose host is not an IP address.
+// An appliance announces gateways among its addresses. A membership record accepts only the form host:port,
+// and a dial ignores an entry whose host is not an IP address.
 const (
 	// Offer is the entry of a member that is a gateway itself.
 	Offer = "gateway.btrmesh.invalid:1"

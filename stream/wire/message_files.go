@@ -4,7 +4,7 @@ package wire
 // the request and the response.
 //
 //	reader  data      the request
-//	holder  data      empty, to accept the stream; an older daemon resets it instead
+//	holder  data      empty, to accept the stream
 //	holder  data…     the response, ended by closing the stream or by a refusal
 //	reader  credit…   as it consumes the response, and as a keep-alive
 //

@@ -5,7 +5,6 @@ type InventoryRequest struct {
 	Token  uint64 `cbor:"1,keyasint"` // from the previous page; 0 asks for a new report
 	Offset uint64 `cbor:"2,keyasint"` // bytes already received
 
-	// Earlier releases ignore these fields, and make a new report.
 	Recent bool   `cbor:"3,keyasint,omitempty"` // the report of a recent scan will do
 	Have   uint64 `cbor:"4,keyasint,omitempty"` // with Recent, the version that the sender has
 }

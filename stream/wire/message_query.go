@@ -21,7 +21,7 @@ const (
 	QueryStatus    uint8 = 2 // the engine defines the bodies; long answers are paginated
 	QueryPing      uint8 = 3 // answered by the Endpoint itself; no bodies
 	QueryReturn    uint8 = 4 // requests a snapshot back; a Return, answered by a Returned
-	QueryInventory uint8 = 5 // an InventoryRequest, answered by an InventoryPage; older daemons refuse it as unknown
+	QueryInventory uint8 = 5 // an InventoryRequest, answered by an InventoryPage
 	QueryGranted   uint8 = 6 // the sender's grants or web URL changed, so its Info is worth asking for; no bodies
 	QueryWatch     uint8 = 7 // a WatchRequest, answered by a WatchResult; sent only to members whose reports have a version
 )
@@ -71,7 +71,7 @@ type GrantInfo struct {
 
 	Promoted []btrfs.UUID `cbor:"5,keyasint,omitempty"` // the requester's shares whose replicas were promoted
 
-	Nested bool `cbor:"6,keyasint,omitzero"` // Shares include the subvolumes inside them; older releases omit it
+	Nested bool `cbor:"6,keyasint,omitzero"` // Shares include the subvolumes inside them
 	ForAll bool `cbor:"7,keyasint,omitzero"` // the grant is for all members
 }
 

@@ -16,7 +16,6 @@ type Return struct {
 	// Increment allows a parent that the requester has. It is not set if that might be damaged.
 	Increment bool `cbor:"5,keyasint,omitempty"`
 
-	// Older releases ignore these fields.
 	Origin btrfs.UUID `cbor:"6,keyasint,omitzero"`  // selects the snapshot instead of its name
 	Source certs.ID   `cbor:"7,keyasint,omitzero"`  // the relay that wrote the replica; zero: the requester
 	Limit  int64      `cbor:"8,keyasint,omitempty"` // bytes per second on the wire; 0: none

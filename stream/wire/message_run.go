@@ -50,7 +50,7 @@ type Offer struct {
 	// Lineage is the subvolume that the share descends from; zero: ShareUUID.
 	Lineage btrfs.UUID `cbor:"18,keyasint,omitzero"`
 
-	// FullKeep replaces Keep if the policy has rules that older targets cannot read.
+	// FullKeep replaces Keep if it is set. Only 1.3.0 sends it, for a policy with a yearly rule.
 	FullKeep string `cbor:"19,keyasint,omitempty"`
 
 	// Set and SetPath are as in receive.Subject.
@@ -159,7 +159,7 @@ type Begin struct {
 
 	CloneSource btrfs.UUID `cbor:"13,keyasint,omitzero"` // as in receive.Spec
 
-	// Pinned asks the target to pin its copy. A stand-in sets it for the home of the share. Earlier releases ignore it.
+	// Pinned asks the target to pin its copy. A stand-in sets it for the home of the share.
 	Pinned     bool   `cbor:"14,keyasint,omitempty"`
 	PinNote    string `cbor:"15,keyasint,omitempty"`
 	PinSeconds uint32 `cbor:"16,keyasint,omitempty"` // until the pin expires; 0: never

@@ -18,7 +18,7 @@ const (
 	// RoutinePinDuration is how long the snapshot before the latest routine change stays pinned.
 	RoutinePinDuration = 7 * 24 * time.Hour
 	// MaxAlarms is the number of unacknowledged mass changes of one history that are all kept. Of further ones, the guard
-	// keeps a bounded selection, so that an attacker cannot fill a pool. Earlier releases raise no further ones.
+	// keeps a bounded selection, so that an attacker cannot fill a pool.
 	MaxAlarms = 4
 	// IncidentGap is the longest time between two alarms of one incident.
 	IncidentGap = 30 * time.Hour

@@ -78,7 +78,7 @@ type Alarm struct {
 	Scrambled int64  `json:"scrambled,omitempty"` // as in Pin
 	Traces    Traces `json:"-"`                   // known only on the appliance that raised it
 
-	// The mass change lies between the pinned snapshot and the one that raised the alarm. Earlier releases report neither.
+	// The mass change lies between the pinned snapshot and the one that raised the alarm. An old pin may have neither.
 	PinnedAt Point `json:"pinned_at,omitzero"`
 	SeenAt   Point `json:"seen_at,omitzero"`
 

@@ -3,7 +3,7 @@ package model
 import "strings"
 
 // A vault takes part in tasks, policies and reports as a pool of the appliance that writes it. The name of that
-// pool is the name of the vault after vaultPrefix, so earlier releases can display it.
+// pool is the name of the vault after vaultPrefix.
 const vaultPrefix = "vault/"
 
 // VaultPool returns the pool name of a vault.

@@ -7,8 +7,6 @@ type Unthinned string
 const (
 	ThinAlarm       Unthinned = "alarm"
 	ThinUnchecked   Unthinned = "unchecked"  // the guard could not examine the new snapshots
-	ThinOlderTarget Unthinned = "old_target" // the target does not know thinning
-	ThinOlderGuard  Unthinned = "old_guard"  // the source leaves the alarm to a place of an earlier release
 	ThinTooLittle   Unthinned = "too_little" // the run would still not fit
 	ThinUnknownSize Unthinned = "unknown_size"
 	ThinFreesLater  Unthinned = "frees_later" // the storage keeps deleted files

@@ -35,7 +35,6 @@ import (
 	"btrmesh/mesh/commands/tidy"
 	"btrmesh/mesh/commands/verify"
 	"btrmesh/mesh/core/clock"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/hook"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
@@ -155,8 +154,6 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Rockstor: a.Machine.Rockstor,
 		InheritedTasks: func(pool string) []inventory.Task { return s.Vaults.InheritedTasks(pool) }, // it is built later
-		LegacyTasks:    places.Reader[control.Task](s.Contact, places.Tasks),
-		LegacyReplicas: places.Reader[control.Replica](s.Contact, places.Replicas),
 	})
 	s.Guard = guard.New(guard.Deps{
 		Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,

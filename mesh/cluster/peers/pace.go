@@ -29,16 +29,6 @@ func infoAfter(peers int) time.Duration {
 	return infoInterval * time.Duration(max(peers, pacePeers)) / pacePeers
 }
 
-// Hold reports true, because idle connections to all members are kept alive.
-//
-// Deprecated: There is no need to call it.
-func (s *Set) Hold(certs.ID) bool { return true }
-
-// Near returns a predicate that accepts all peers.
-//
-// Deprecated: No peer is treated as distant.
-func (s *Set) Near() func(certs.ID) bool { return func(certs.ID) bool { return true } }
-
 // IsQuiet reports whether peers are pinged so rarely that frequent keep-alives would add traffic.
 func (s *Set) IsQuiet() bool { return pingAfter(len(s.Members.Snapshot().Members)-1) > quietAfter }
 

@@ -85,8 +85,6 @@ func (t *takingOver) completeStep(ctx context.Context, p *revert.Plan, root inve
 		switch {
 		case !promotion.Snapshot.IsZero():
 			step.Ends = model.Promotion{Share: promotion.Subvolume, Snapshot: promotion.Snapshot}
-		case promotion.Name != "" && step == p.Root():
-			p.Notices = append(p.Notices, restore.Notice{Kind: restore.SourceTooOld, Appliance: root.From, Names: []string{promotion.Name}})
 		case step.Ends.Share.IsZero() && !writesElsewhere: // the source was lost before it reported the promotion
 			step.Ends = model.Promotion{Share: step.Snapshot.Share, Snapshot: own.Base}
 		}

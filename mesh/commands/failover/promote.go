@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"path"
-	"slices"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
@@ -26,7 +24,7 @@ func (svc *Service) Promote(
 	ctx context.Context, r inventory.Replica, as string, accept restore.Tolerance, dryRun bool,
 ) (restore.Restored, error) {
 	if r.Promoted != nil {
-		return svc.confirmPromoted(ctx, r, as)
+		return restore.Restored{}, alreadyPromoted(r, *r.Promoted)
 	}
 	svc.Inventory.Expire()
 	if _, err := svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil { // to learn of handovers and other promotions
@@ -134,23 +132,4 @@ const DefaultEverySeconds = 300
 
 func alreadyPromoted(r inventory.Replica, mark receive.Promotion) error {
 	return fail.AlreadyPromoted(r.Address, mark.At, mark.Share, cmp.Or(r.Record.EverySeconds, DefaultEverySeconds))
-}
-
-// confirmPromoted fails unless a promoted replica has become the RestoredPart called as.
-func (svc *Service) confirmPromoted(ctx context.Context, r inventory.Replica, as string) (restore.Restored, error) {
-	pool, leave, err := svc.Pools.Look(ctx, r.Pool)
-	if err != nil {
-		return restore.Restored{}, err
-	}
-	defer leave()
-	share, exists, err := svc.Restores.RestoredPart(ctx, pool, as)
-	if err != nil {
-		return restore.Restored{}, err
-	}
-	history := r.History()
-	i := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == r.Promoted.Snapshot })
-	if !exists || share.UUID != r.Promoted.UUID || i < 0 {
-		return restore.Restored{}, alreadyPromoted(r, *r.Promoted)
-	}
-	return restore.Restored{Snapshot: history[i], Pool: r.Pool}, nil
 }

@@ -17,7 +17,7 @@ func asTargetOf(writer inventory.Task, location browse.Location, extent browse.E
 	return location
 }
 
-// extentOfCopy returns what the last report of a copy says. That of an older release names no snapshot.
+// extentOfCopy returns what the last report of a copy says.
 func extentOfCopy(reported inventory.Copy) browse.Extent {
 	if reported.Snapshot.IsZero() {
 		return browse.Extent{}

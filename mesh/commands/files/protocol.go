@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
-	"syscall"
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/klauspost/compress/zstd"
@@ -43,7 +41,7 @@ type request struct {
 	Stat      *browse.StatQuery    `cbor:"3,keyasint,omitempty"`
 	Search    *browse.SearchQuery  `cbor:"4,keyasint,omitempty"`
 	Read      *browse.ReadQuery    `cbor:"5,keyasint,omitempty"`
-	Compare   *browse.CompareQuery `cbor:"6,keyasint,omitempty"` // older releases refuse it
+	Compare   *browse.CompareQuery `cbor:"6,keyasint,omitempty"`
 }
 
 // record is one item of a response. The last has End set.
@@ -99,13 +97,11 @@ func (s stubWriter) Stub(path string) error { return s.write(record{Stub: path})
 
 // failure returns the error that a record reports.
 func (r record) failure() error {
-	if r.Error == browse.ErrNoReplica.Error() { // older releases send the same text
+	if r.Error == browse.ErrNoReplica.Error() {
 		return browse.ErrNoReplica
 	}
 	err := errors.New(wire.Clip(r.Error, wire.MaxText))
-	// An older release sends only the text.
-	isReadError := strings.HasPrefix(r.Error, "read ") && strings.HasSuffix(r.Error, syscall.EIO.Error())
-	if r.Unreadable || isReadError {
+	if r.Unreadable {
 		return filetree.Unreadable(err)
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -144,9 +143,6 @@ func (r *remoteStore) Search(ctx context.Context, q browse.SearchQuery) ([]brows
 		page, err := r.search(ctx, q)
 		if err != nil {
 			return nil, err
-		}
-		if slices.ContainsFunc(page, func(m browse.Match) bool { return !q.InScope(m.Entry.Path) }) {
-			return page, nil // an older release has searched the whole range
 		}
 		found = append(found, page...)
 	}

@@ -30,7 +30,7 @@ type document struct {
 }
 
 // awayOffDirective is a line that makes away = 'off' the default of a document, in which an omitted key
-// otherwise leaves its setting alone. It is a comment because release eca60df refuses keys that it does not know.
+// otherwise leaves its setting alone.
 const awayOffDirective = "# btrmesh: away is off unless set"
 
 // thinningOffDirective does the same for when-full and keep-at-least.

@@ -15,7 +15,7 @@ import (
 
 const (
 	maxSamples = 3    // of Lacks
-	pageSize   = 1000 // files per request; every release accepts that many
+	pageSize   = 1000 // files per request
 )
 
 // Lacks describes the files of a snapshot that a copy does not have.

@@ -174,7 +174,7 @@ func (t Terms) apply(g state.Grant) state.Grant {
 		g.Shares = append([]string(nil), t.Shares...)
 	}
 	for _, share := range t.AddShares {
-		// A subvolume of a listed share is added too, because an older source looks for its exact name.
+		// A subvolume of a listed share is added too, because a list with state.ScopeExact does not include it.
 		if len(g.Shares) > 0 && !slices.Contains(g.Shares, share) {
 			g.Shares = append(slices.Clip(g.Shares), share)
 		}

@@ -63,12 +63,11 @@ func inferPolicies(shelves []*restore.Shelf) {
 }
 
 // groupByShare returns one lostShare for each share with a usable snapshot, sorted by name.
-func (p *recoveryPlan) groupByShare(known []state.Task) []*lostShare {
+func (p *recoveryPlan) groupByShare() []*lostShare {
 	f := p.finder
 	var shares []*lostShare
 	for _, s := range f.Shelves {
-		isContinued := slices.ContainsFunc(known, func(t state.Task) bool { return s.IsWrittenBy(t) && !t.Recovering })
-		if (s.Unlisted && isContinued) || !slices.ContainsFunc(f.Records(s), model.Snapshot.IsUnmodified) {
+		if !slices.ContainsFunc(f.Records(s), model.Snapshot.IsUnmodified) {
 			continue
 		}
 		shares = addToShare(shares, s)

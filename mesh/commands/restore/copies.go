@@ -17,7 +17,6 @@ type StoredCopy struct {
 	Shelf      *Shelf        // nil for a source snapshot
 	source     catalog.Entry // zero for a replica
 	unreadable bool          // reading it, or another snapshot of its replica, has failed
-	assumed    bool          // its holder cannot list snapshots
 }
 
 func (c StoredCopy) isIntact() bool { return c.IsIntact() && !c.unreadable }
@@ -51,9 +50,7 @@ func (f *Finder) copiesOf(origin btrfs.UUID) []StoredCopy {
 	for _, s := range f.Shelves {
 		for _, snap := range slices.Backward(s.Snapshots) { // a repaired copy follows its original
 			if snap.Origin == origin && snap.IsUnmodified() {
-				copies = append(copies, StoredCopy{
-					Snapshot: snap.Snapshot, Shelf: s, unreadable: s.hasUnreadable(snap.Snapshot), assumed: s.Unlisted,
-				})
+				copies = append(copies, StoredCopy{Snapshot: snap.Snapshot, Shelf: s, unreadable: s.hasUnreadable(snap.Snapshot)})
 				break
 			}
 		}

@@ -107,9 +107,6 @@ func (x Fetcher) withCopy(ctx context.Context, c StoredCopy, how Transfer, use f
 		request := places.Order{
 			Replica: c.Shelf.Replica, Name: c.Name, Origin: c.Origin, Into: x.Pool, Increment: how == AsIncrement, Progress: x.Progress.Count,
 		}
-		if c.assumed {
-			request.Origin = btrfs.UUID{}
-		}
 		return c.Shelf.Holder.Fetch(ctx, request, use)
 	}
 	defer x.Catalog.InUse.Acquire(c.Local)()

@@ -23,7 +23,7 @@ func (f *Finder) massChangeBefore(s model.Snapshot) string {
 	for _, at := range f.Shelves {
 		if at.HasShare(s.Share) || slices.ContainsFunc(tasks, at.IsWrittenBy) {
 			listed[at.Copy.ID] = true
-			add(alarmsOf(at.Copy), at.Copy, f.Records(at))
+			add(at.Copy.Alarms, at.Copy, f.Records(at))
 		}
 	}
 	for _, c := range f.Reported().CopiesOf(s.Share) {
@@ -48,14 +48,6 @@ func (f *Finder) massChangeBefore(s model.Snapshot) string {
 		return ""
 	}
 	return first
-}
-
-// alarmsOf returns the alarms of a copy. An older release reports only its first mass change.
-func alarmsOf(c inventory.Copy) []model.Alarm {
-	if len(c.Alarms) == 0 && c.MassChange.Snapshot != "" {
-		return []model.Alarm{{Kind: model.MassChange, Snapshot: c.MassChange.Snapshot}}
-	}
-	return c.Alarms
 }
 
 // isEarlierIn reports whether the snapshot called a precedes that called b. If the history lacks one, their times decide.

@@ -81,7 +81,6 @@ const (
 	EarlierRollback   // Snapshot is the state of Share before the first of several rollbacks
 	UnsentWork        // Count files of Part never reached Appliance
 	SourceOffline     // Appliance may have later changes
-	SourceTooOld      // Appliance refuses runs until its share Names[0] is deleted
 	NotHandedOver     // Names are still in use on Appliance, and Successor takes them over
 	ReturnGranted     // Appliance may now write the shares Names into Pool
 	ReturnNotGranted  // Appliance does not let Successor write into Pool

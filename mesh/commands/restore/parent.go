@@ -81,7 +81,7 @@ func (x Fetcher) continueReplica(ctx context.Context, t state.Task) (isFull bool
 		return false, nil
 	}
 	replica := x.Finder.Shelves[i]
-	isListed := len(x.Finder.load(replica)) > 0 && len(replica.gaps) == 0 && !replica.Unlisted
+	isListed := len(x.Finder.load(replica)) > 0 && len(replica.gaps) == 0
 	if !isListed || replica.Copy.State != inventory.Intact { // a full run would also pass over a modification
 		return false, nil
 	}

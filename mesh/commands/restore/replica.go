@@ -53,14 +53,6 @@ func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Reques
 }
 
 func (o *Order) restoreReplica(ctx context.Context, dryRun bool) (Restored, error) {
-	_, exists, err := o.RestoredPart(ctx, o.Pool, o.As)
-	if err != nil {
-		return Restored{}, err
-	}
-	if exists {
-		result, err := o.confirm(ctx, dryRun)
-		return result.Restored(), err
-	}
 	p, err := o.PrepareNew(ctx)
 	if err != nil || dryRun {
 		return Built{Planned: p}.Restored(), err

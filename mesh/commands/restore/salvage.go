@@ -33,7 +33,7 @@ func (a *Assembling) salvage(ctx context.Context, s model.Snapshot, at string) e
 	if skipped.IsZero() && mayBeIntact {
 		a.Notices = append(a.Notices, Notice{Kind: InDoubt, Part: PartName(at)})
 	}
-	skipped.More = skipped.More || (skipped.IsZero() && !mayBeIntact) // an older release names no files
+	skipped.More = skipped.More || (skipped.IsZero() && !mayBeIntact) // the record of the damage may name no files
 	a.Skipped.Add(skipped.Below(at))
 	return nil
 }

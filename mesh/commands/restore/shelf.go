@@ -1,12 +1,8 @@
 package restore
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"slices"
 	"sync"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -65,44 +61,7 @@ func (f *Finder) load(s *Shelf) []places.Snapshot {
 	listing := f.list(s)
 	s.Snapshots = listing.Items
 	s.gaps = listing.Gaps
-	if s.Unlisted && slices.ContainsFunc(f.tasks, s.IsWrittenBy) {
-		s.Snapshots = f.assume(s)
-		s.gaps = nil
-	}
 	return s.Snapshots
-}
-
-// assume returns the snapshots that a holder which cannot list them should have: the last that it
-// acknowledged, and the one that was asked for by name.
-func (f *Finder) assume(s *Shelf) []places.Snapshot {
-	t := f.tasks[slices.IndexFunc(f.tasks, s.IsWrittenBy)]
-	var assumed []places.Snapshot
-	for _, name := range slices.Compact([]string{f.Wanted, t.LastCommitted}) {
-		taken, err := time.Parse(SnapshotLayout, name)
-		if err != nil {
-			continue
-		}
-		record := model.Snapshot{Origin: t.Base, Share: cmp.Or(s.Copy.Share, t.ShareUUID), Name: name, Taken: taken, Condition: model.Intact}
-		if name != t.LastCommitted {
-			record.Origin = f.originOf(t, name)
-		}
-		if s.Copy.State == inventory.Damaged {
-			record.Condition = model.Suspect
-		}
-		assumed = append(assumed, places.Snapshot{Snapshot: record})
-	}
-	return assumed
-}
-
-// originOf returns the origin of a task's snapshot, or a stand-in if no local copy tells it.
-func (f *Finder) originOf(t state.Task, name string) btrfs.UUID {
-	for _, e := range f.Own {
-		if e.Name == name && e.Source.HeldBy(t.Name) {
-			return e.Origin
-		}
-	}
-	sum := sha256.Sum256([]byte(t.Name + "/" + name))
-	return btrfs.UUID(sum[:len(btrfs.UUID{})])
 }
 
 // IsWrittenBy reports whether t sends to s.

@@ -83,26 +83,15 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		return Outcome{}, err
 	}
 	defer leave()
-	_, exists, err := svc.RestoredPart(ctx, pool, req.As)
-	if err != nil {
+	if err := svc.makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
 		return Outcome{}, err
-	}
-	if !exists {
-		if err := svc.makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
-			return Outcome{}, err
-		}
 	}
 	f, err := svc.FindCopiesOf(ctx, pool, t)
 	if err != nil {
 		return Outcome{}, err
 	}
-	f.Wanted = req.Snapshot.Text
 	req.Accept = req.Accept.WithUncopied()
 	o := svc.NewFetcher(f, pool, p).OrderOfTask(t, req)
-	if exists {
-		result, err := o.confirm(ctx, dry)
-		return result.outcome(), err
-	}
 	chosen, err := o.prepareWithParents(ctx)
 	if err != nil || dry {
 		return chosen.outcome(), err

@@ -13,7 +13,7 @@ import (
 // tip is the last snapshot of one subvolume in one place.
 type tip struct {
 	model.Position
-	name, place string      // an older release reports no name
+	name, place string
 	repeats     model.Point // see model.Provenance
 	ignored     ignore.Filter
 	intact      bool

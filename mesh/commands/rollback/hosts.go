@@ -9,8 +9,8 @@ import (
 	"btrmesh/mesh/facts/inventory"
 )
 
-// A stand-in sends its backlog home before the last state. An earlier release skips it, as does a run that finds no
-// room for it. No other appliance can fetch the skipped snapshots, but the stand-in's report has their alarms.
+// A stand-in sends its backlog home before the last state. A run that finds no room for it
+// skips it. No other appliance can fetch the skipped snapshots, but the stand-in's report has their alarms.
 
 // notePinsOfOtherHosts warns if an appliance on which a subvolume was live has pinned a later state than one of the
 // open alarms has. tasks are the local tasks of that subvolume.

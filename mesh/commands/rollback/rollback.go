@@ -199,7 +199,6 @@ func (r *rollingBack) findSnapshots(ctx context.Context, pool *pools.Pool, tasks
 	if r.req.BeforeAlarm { // any place may have the deciding pin
 		f.AwaitLate()
 	}
-	f.Wanted = r.req.To.Text
 	return f, nil
 }
 

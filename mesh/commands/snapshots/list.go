@@ -15,7 +15,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/state"
@@ -43,7 +42,7 @@ type Copy struct {
 	Condition model.Condition `json:"-"` // Unknown on another appliance, whose Problem also covers damage
 	Problem   string          `json:"problem"`
 
-	MissingParts []string `json:"missing_parts"` // see catalog.Item.Lacking; an earlier release reports none
+	MissingParts []string `json:"missing_parts"` // see catalog.Item.Lacking
 
 	poolUUID, local btrfs.UUID // zero on another appliance
 }
@@ -185,9 +184,6 @@ func (svc *Service) askTarget(ctx context.Context, target certs.ID, which places
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 	listing, err := places.Read[Snapshot](ctx, svc.Contact, target, places.Request{Section: places.Snapshots, Replica: which})
-	if runs.Refused(err, wire.UnknownQuery) {
-		return model.Listing[Snapshot]{}, errors.New("its version cannot list snapshots; run btrmesh replica snapshots there")
-	}
 	if err != nil {
 		return model.Listing[Snapshot]{}, err
 	}

@@ -2,7 +2,6 @@ package space
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,13 +12,11 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/state"
 	"btrmesh/state/task"
-	"btrmesh/stream/wire"
 )
 
 // Report describes the local pools, followed by the replicas that other members keep for this appliance. If
@@ -82,9 +79,6 @@ func (svc *Service) ask(ctx context.Context, member certs.ID) model.Listing[Pool
 		return model.Listing[Pool]{Gaps: []model.Gap{{Appliance: name, Reason: "it is offline"}}}
 	}
 	parts, err := places.Read[Pool](ctx, svc.Contact, member, places.Request{Section: places.Space})
-	if runs.Refused(err, wire.UnknownQuery) {
-		err = errors.New("its version cannot measure space")
-	}
 	if err != nil {
 		return model.Listing[Pool]{Gaps: []model.Gap{{Appliance: name, Reason: err.Error()}}}
 	}

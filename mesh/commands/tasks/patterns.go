@@ -9,7 +9,7 @@ import (
 )
 
 // FollowPatterns gives the bound ignore patterns of all policies and tasks the present paths of their shares. Runs go by the
-// bindings and do not need this, but forms, export and earlier releases have only the paths. A later call completes a failed one.
+// bindings and do not need this, but forms and export have only the paths. A later call completes a failed one.
 func (svc *Service) FollowPatterns(ctx context.Context) error {
 	paths, err := ignored.ReadPaths(ctx, svc.Store, svc.Pools)
 	if err != nil || paths == nil {

@@ -18,8 +18,6 @@ const (
 	// maxEntries is the page size for the entries of a directory that differs. Each page
 	// lists the whole directory again and takes about 10 MiB of memory.
 	maxEntries = 1 << 16
-	// legacyEntries is the largest page that release 07e4518 sends, whatever is requested.
-	legacyEntries = 4096
 
 	maxDifferences = 100     // limit on reported differences
 	maxSkipped     = 1 << 20 // limit on directories that only the source has, against an endless answer
@@ -135,15 +133,11 @@ func (c *comparison) look(ctx context.Context, at string) error {
 		if err != nil {
 			return err
 		}
-		pageSize := maxEntries
-		if len(theirs) == legacyEntries { // more may follow
-			pageSize = legacyEntries
-		}
-		ours, err := c.tree.Entries(ctx, at, from, pageSize)
+		ours, err := c.tree.Entries(ctx, at, from, maxEntries)
 		if err != nil {
 			return err
 		}
-		ours, theirs, from = digest.Common(ours, theirs, pageSize)
+		ours, theirs, from = digest.Common(ours, theirs, maxEntries)
 		for _, d := range digest.Compare(at, ours, theirs) {
 			if d.Path == at && (d.What == digest.DamagedHere || d.What == digest.DamagedThere) {
 				c.gone = at // one side cannot list its contents

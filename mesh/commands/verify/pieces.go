@@ -2,7 +2,6 @@ package verify
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,9 +12,6 @@ import (
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )
-
-// errOldSource means that the source does not know wire.DigestQuery.File.
-var errOldSource = errors.New("the source cannot send parts of files")
 
 // paced returns pass, slowed so that the data of a repair obeys the bandwidth limits for a peer and a task.
 func (svc *Service) paced(ctx context.Context, peer certs.ID, task string, pass func(wire.Digests) error) func(wire.Digests) error {
@@ -68,11 +64,10 @@ func (c *comparison) fetchPieces(ctx context.Context, path string, pieces []wire
 	}
 	q := c.of
 	q.File, q.Pieces = []byte(path), pieces
-	q.Dir, q.From, q.Most = []byte("."), []byte("."), 1 // keeps the answer of an older source short
 	var piece wire.PiecePart
 	return c.ask(ctx, q, func(d wire.Digests) error {
 		if d.Part == nil {
-			return errOldSource
+			return fmt.Errorf("digests instead of data: %w", wire.ErrBadStream)
 		}
 		if len(d.Part.Data) == 0 {
 			piece = *d.Part

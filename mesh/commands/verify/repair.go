@@ -11,7 +11,6 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/operation"
@@ -79,8 +78,6 @@ func (svc *Service) verifyAndRepair(
 		switch {
 		case ctx.Err() != nil:
 			return nil, svc.explain(r, context.Cause(ctx))
-		case errors.Is(err, errOldSource) && m == repairContent:
-			return nil, fail.RepairUnsupported(r.Address, r.From, fullRunHint(r))
 		case err != nil || after.Snapshots[len(after.Snapshots)-1].UUID == r.Newest().UUID:
 			return result, svc.differences(r, found, false, cmp.Or(err, errNothingFetched))
 		}

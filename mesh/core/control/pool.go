@@ -139,7 +139,7 @@ type Share struct {
 // ShareTarget is one place a share is replicated to.
 type ShareTarget struct {
 	Appliance string `json:"appliance"`
-	Pool      string `json:"pool,omitempty"` // empty for a local-only task, and from an earlier release
+	Pool      string `json:"pool,omitempty"` // empty for a local-only task
 	Task      string `json:"task"`
 	State     State  `json:"state"`
 }

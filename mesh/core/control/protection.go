@@ -42,7 +42,7 @@ type Copy struct {
 	Stopped    bool      `json:"stopped,omitempty"` // its task no longer runs, while the share has others
 	SeenAt     time.Time `json:"seen_at"`
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
-	OldestAt   time.Time `json:"oldest_at,omitzero"` // of its oldest intact snapshot; earlier releases do not report it
+	OldestAt   time.Time `json:"oldest_at,omitzero"` // of its oldest intact snapshot
 
 	// Unverified means that it continues the copy of another tool, and that no verification has read that data yet.
 	Unverified bool `json:"unverified,omitempty"`

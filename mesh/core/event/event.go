@@ -7,8 +7,8 @@ import (
 	"log/slog"
 )
 
-// Key is the attribute that gives the type of an event in the log.
-const Key = "event"
+// typeKey is the attribute that gives the type of an event in the log.
+const typeKey = "event"
 
 // Event is a change that an operator may want to know about.
 type Event struct {
@@ -37,6 +37,6 @@ func (e Event) Publish(log *slog.Logger) {
 	if sink, ok := log.Handler().(Sink); ok {
 		log = slog.New(sink.Collect(e))
 	}
-	attrs := append([]slog.Attr{slog.String(Key, e.Type)}, e.Fields...)
+	attrs := append([]slog.Attr{slog.String(typeKey, e.Type)}, e.Fields...)
 	log.LogAttrs(context.Background(), e.Level, e.Message, attrs...) //nolint:forbidigo,sloglint // logging is not cancelled
 }

@@ -38,8 +38,8 @@ const (
 
 var moments = []Moment{BeforeCheck, BeforeSnapshot, AfterSnapshot, AfterSuccess, AfterFailure}
 
-// selects reports whether a file name is that of a hook for m. BeforeCheck must be a whole word: under earlier releases, a
-// helper such as before-checkpoint could be in the directory without ever running.
+// selects reports whether a file name is that of a hook for m. BeforeCheck must be a whole word, so that a
+// helper such as before-checkpoint does not run.
 func (m Moment) selects(name string) bool {
 	rest, hasPrefix := strings.CutPrefix(name, string(m))
 	next, _ := utf8.DecodeRuneInString(rest)

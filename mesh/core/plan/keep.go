@@ -106,13 +106,6 @@ func (k Keep) Union(other Keep) Keep {
 // Covers reports whether no count of k is lower than that of other.
 func (k Keep) Covers(other Keep) bool { return k.Union(other) == k }
 
-// WithoutYearly returns a policy that keeps at least the snapshots of k and has no yearly rule, for
-// targets that do not know that rule.
-func (k Keep) WithoutYearly() Keep {
-	k.Monthly, k.Yearly = min(max(k.Monthly, 12*k.Yearly), MaxKeepCount), 0
-	return k
-}
-
 // parseCount reads plain digits: signs and leading zeros are typing errors.
 func parseCount(s string) (int, error) {
 	n, err := strconv.Atoi(s)

@@ -42,18 +42,14 @@ func (a Adviser) ForMove(m sharetree.Move, with ...sharetree.Move) []step.Step {
 // endHandover returns the steps that complete or undo the handover of m. names includes its share.
 func (a Adviser) endHandover(m sharetree.Move, names []string) []step.Step {
 	undo := a.takeBack(m.Link).Intro("to undo it,")
-	original, _ := m.From.Original()
-	isAwaitedByFailback := m.Stage == sharetree.HandingOver && m.LeadsHome() && (original.From == nil || original.SupportsMoves())
+	isAwaitedByFailback := m.Stage == sharetree.HandingOver && m.LeadsHome()
 	switch {
-	case isAwaitedByFailback, m.Stage == sharetree.HandedOver && m.SupportsMoves():
+	case isAwaitedByFailback, m.Stage == sharetree.HandedOver:
 		return []step.Step{a.takeOver(m.Link, names), undo}
 	case m.Stage == sharetree.HandingOver:
 		return []step.Step{a.run(m.From.Appliance, shell.Command("sudo btrmesh task handover %s", m.Name)), undo}
-	case m.Stage == sharetree.Dropped:
-		return []step.Step{undo}
 	default:
-		replica, _ := m.Replica()
-		return []step.Step{a.run(m.Target, shell.Command("sudo btrmesh replica promote %s", replica.Address)), undo}
+		return []step.Step{undo}
 	}
 }
 
@@ -83,7 +79,7 @@ func (a Adviser) InsteadOfPromotion(tree *sharetree.Tree, c inventory.Copy, name
 	isInTheWay := func(s *sharetree.Share) bool {
 		return s.Pool == c.ID.Pool && s.Name == name && s.ID == c.ShareID && s.HasMoved()
 	}
-	if !isReported || !l.SupportsMoves() || !slices.ContainsFunc(tree.StandIns(a.Me, c.ID.Source), isInTheWay) {
+	if !isReported || !slices.ContainsFunc(tree.StandIns(a.Me, c.ID.Source), isInTheWay) {
 		return nil
 	}
 	return []step.Step{a.takeOver(l, operands(l.From)).Remark("updates the share from the last failover")}
@@ -112,9 +108,7 @@ func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps []step
 func (a Adviser) HandOver(shares []*sharetree.Share, target certs.ID, preferAll bool) step.Step {
 	source := shares[0].Appliance
 	names := operands(shares...)
-	// For an earlier release, --all means its own shares unless a failover has recorded the home of the others.
-	isUnrecorded := func(s *sharetree.Share) bool { return s.StandsInFor(target) && !s.HasRecordedHome() }
-	if preferAll && !slices.ContainsFunc(shares, isUnrecorded) {
+	if preferAll {
 		names = selection(shares, shares[0].Tree().AllToHandOver(source, target))
 	}
 	return a.on(source, step.HandOver(a.NameOf(target), names...))

@@ -102,7 +102,7 @@ func (a Adviser) ForUnsent(s *sharetree.Share) []step.Step {
 		return nil
 	}
 	writer, _ := s.Tree().Writer(replica.Route())
-	if original, isReported := s.Tree().LinkOf(writer); isReported && original.SupportsMoves() && !s.Home.IsZero() {
+	if original, isReported := s.Tree().LinkOf(writer); isReported && !s.Home.IsZero() {
 		// Unlike replica reverse, this needs neither a grant nor a working source.
 		return []step.Step{a.takeOver(original, operands(original.From)).Remark("completes the promotion")}
 	}

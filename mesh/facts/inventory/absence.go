@@ -16,7 +16,7 @@ import (
 	"btrmesh/state"
 )
 
-// Cause says how a share disappeared. It is empty if the source is an earlier release, or cannot tell.
+// Cause says how a share disappeared. It is empty if the source cannot tell.
 type Cause string
 
 // The causes.

@@ -16,8 +16,8 @@ func acceptanceOf(c Copy, a model.Alarm) state.AcceptedAlarm {
 	return state.AcceptedAlarm{Holder: c.ID.Holder, Pool: c.ID.Pool, Key: string(c.ID.Key), Snapshot: a.Snapshot, Until: a.Until.Unix()}
 }
 
-// CanAccept reports whether the appliance me can accept alarms of c. At the limit, an earlier release raises no further
-// alarm, and a later one keeps only some, so the owner must end them on the holder.
+// CanAccept reports whether the appliance me can accept alarms of c. At the limit, the holder keeps only some,
+// so the owner must end them there.
 func (c Copy) CanAccept(me certs.ID) bool {
 	count := 0
 	for _, a := range c.Alarms {

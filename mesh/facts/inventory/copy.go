@@ -30,11 +30,11 @@ type Copy struct {
 	PoolName string     `json:"pool_name"`
 	State    CopyState  `json:"state"`
 	Share    btrfs.UUID `json:"share,omitzero"`    // the subvolume that the newest snapshot was taken of
-	ShareID  btrfs.UUID `json:"share_id,omitzero"` // of that share; zero if an earlier release reports it
-	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // the newest; zero in a legacy report
+	ShareID  btrfs.UUID `json:"share_id,omitzero"` // of that share
+	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // the newest
 	Sequence uint64     `json:"sequence,omitzero"` // of that snapshot, as in model.Provenance
 
-	// Earlier releases omit these facts about that snapshot. See Inventory.Position.
+	// Further facts about that snapshot. See Inventory.Position.
 	SnapshotName string           `json:"snapshot_name,omitempty"`
 	Exact        bool             `json:"exact,omitempty"`
 	Forks        model.Forks      `json:"forks,omitempty"`
@@ -42,7 +42,7 @@ type Copy struct {
 	Ignored      ignore.Filter    `json:"ignored,omitzero"`
 	Remainder    ignore.Remainder `json:"remainder,omitempty"`
 
-	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // as in pools.View; earlier releases omit it
+	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // as in pools.View
 
 	SentBy string `json:"-"` // the name that its source had at the time; known only on the holder
 
@@ -71,10 +71,10 @@ type Copy struct {
 	MassChange MassChange    `json:"mass_change,omitzero"`
 	Repairable bool          `json:"repairable,omitempty"` // its damage consists only of unreadable files
 
-	Guard        model.GuardSetting `json:"guard,omitzero"`        // in force; earlier releases do not report it
+	Guard        model.GuardSetting `json:"guard,omitzero"`        // in force
 	Acknowledged model.Point        `json:"acknowledged,omitzero"` // the owner has accepted the mass changes up to here
 	Routine      model.Routine      `json:"routine,omitempty"`     // the replica's own; see Service.RoutineOf
-	// SeeksEvidence means that its guard samples the changed files. Vaults and earlier releases only count them.
+	// SeeksEvidence means that its guard samples the changed files. A vault only counts them.
 	SeeksEvidence bool `json:"seeks_evidence,omitempty"`
 }
 
@@ -102,8 +102,7 @@ type Part struct {
 	Share btrfs.UUID `json:"share"`
 }
 
-// MassChange is the earliest alarm of that kind, which is all that earlier releases report and read. The
-// zero value means none.
+// MassChange is the earliest alarm of that kind. The zero value means none.
 type MassChange struct {
 	Snapshot    string    `json:"snapshot"`
 	Files       int64     `json:"files"`
@@ -113,7 +112,7 @@ type MassChange struct {
 
 // Promotion is the live share that was made from a replica.
 type Promotion struct {
-	Subvolume btrfs.UUID `json:"subvolume,omitzero"` // zero in a legacy report
+	Subvolume btrfs.UUID `json:"subvolume,omitzero"`
 	Name      string     `json:"name"`
 	Snapshot  btrfs.UUID `json:"snapshot,omitzero"` // that it started from; zero if its holder cannot end a promotion
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/stream/wire"
 )
 
@@ -34,7 +33,7 @@ func encode(r Report) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode report: %w", err)
 	}
-	return s2.Encode(nil, text), nil //nolint:staticcheck // every release expects S2
+	return s2.Encode(nil, text), nil //nolint:staticcheck // members and stored reports use S2
 }
 
 func decode(data []byte) (Report, error) {
@@ -162,9 +161,6 @@ type reply struct {
 func (svc *Service) fetch(ctx context.Context, peer certs.ID, req wire.InventoryRequest) (reply, error) {
 	asked := svc.Now()
 	got, err := readPages(req, func(q wire.Query) (wire.Answer, error) { return svc.Net.Query(ctx, peer, q) })
-	if runs.Refused(err, wire.UnknownQuery) {
-		got.report, err = svc.fetchLegacy(ctx, peer)
-	}
 	if err != nil || got.unchanged {
 		return got, err
 	}

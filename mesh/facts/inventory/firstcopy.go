@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -12,7 +11,7 @@ import (
 )
 
 // FirstCopy says how a task is getting on with its first copy and with the runs that catch up after it. It is
-// empty for an established task, and in the report of an earlier release.
+// empty for an established task.
 type FirstCopy string
 
 // The states of a first copy.
@@ -37,11 +36,10 @@ const (
 
 // firstCopies follows the runs of an appliance from one scan to the next. It is safe for concurrent use.
 type firstCopies struct {
-	mu         sync.Mutex
-	runs       map[runs.Key]runProgress
-	sentAt     time.Time              // when any outgoing run last moved data
-	receivedAt map[certs.ID]time.Time // the same for incoming runs, by source
-	tasks      map[string]newTask     // those that are not established yet
+	mu     sync.Mutex
+	runs   map[runs.Key]runProgress
+	sentAt time.Time          // when any outgoing run last moved data
+	tasks  map[string]newTask // those that are not established yet
 }
 
 type runProgress struct {
@@ -126,9 +124,6 @@ func (h newTask) isEstablished(now time.Time) bool {
 
 // observeRuns notes which runs have moved data. The caller holds mu.
 func (f *firstCopies) observeRuns(active []state.Run, now time.Time) {
-	if f.receivedAt == nil {
-		f.receivedAt = map[certs.ID]time.Time{}
-	}
 	next := map[runs.Key]runProgress{}
 	for _, run := range active {
 		key := runs.KeyOf(run)
@@ -140,19 +135,13 @@ func (f *firstCopies) observeRuns(active []state.Run, now time.Time) {
 		if bytes > progress.bytes {
 			progress.bytes = bytes
 			progress.movedAt = now
-			f.noteMoved(run, now)
+			if run.Side == state.Send {
+				f.sentAt = now
+			}
 		}
 		next[key] = progress
 	}
 	f.runs = next
-}
-
-func (f *firstCopies) noteMoved(run state.Run, now time.Time) {
-	if run.Side == state.Send {
-		f.sentAt = now
-	} else {
-		f.receivedAt[run.Peer] = now
-	}
 }
 
 // recently is the time within which a run that moved data counts as moving now. It spans a few scans.
@@ -187,16 +176,4 @@ func (svc *Service) markFirstCopies(entries []Task, tasks []state.Task) {
 	for i := range entries {
 		entries[i].FirstCopy = found[entries[i].Name]
 	}
-}
-
-// IsAdvancing reports whether t is making a first copy that progresses. For a source of an earlier release,
-// only the target can tell, from the data that arrives.
-func (svc *Service) IsAdvancing(t Task) bool {
-	if t.FirstCopy != "" {
-		return t.FirstCopy == Advancing
-	}
-	svc.firstCopies.mu.Lock()
-	defer svc.firstCopies.mu.Unlock()
-	isReceiving := time.Since(svc.firstCopies.receivedAt[t.Share.Appliance]) < stallAfter
-	return t.Target == svc.Me && t.CommittedAt.IsZero() && !t.Failing && isReceiving
 }

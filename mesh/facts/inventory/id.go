@@ -8,7 +8,7 @@ import (
 // ShareID identifies a share regardless of its name.
 type ShareID struct {
 	Appliance certs.ID   `json:"appliance"`
-	Subvolume btrfs.UUID `json:"subvolume,omitzero"` // zero in the tasks of a legacy report
+	Subvolume btrfs.UUID `json:"subvolume,omitzero"`
 }
 
 // ReplicaKey is the name under which a target stores a replica. It starts as

@@ -61,13 +61,7 @@ func (c Copy) settles(a model.Alarm, writer Task) bool {
 	if !c.notices(a) {
 		return false
 	}
-	acknowledged := c.Acknowledged
-	// An earlier release shows it only by having the change and no alarm.
-	isEarlierRelease := c.Guard == model.GuardSetting{} && c.ObservedAt.After(writer.CommittedAt)
-	if isEarlierRelease && c.MassChange.Snapshot == "" {
-		acknowledged = model.Point{Share: c.Share, Sequence: c.Sequence}
-	}
-	return acknowledged.Reaches(a.SeenAt) || writer.hasReplaced(a.SeenAt.Share, acknowledged.Share)
+	return c.Acknowledged.Reaches(a.SeenAt) || writer.hasReplaced(a.SeenAt.Share, c.Acknowledged.Share)
 }
 
 // notices reports whether the guard of c can raise an alarm for the change that raised a on its source.

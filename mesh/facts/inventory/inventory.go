@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -71,9 +70,6 @@ func Of(members ...Member) *Inventory {
 	}
 	for _, m := range members {
 		for _, t := range m.Tasks {
-			if t.Share.Subvolume.IsZero() { // a legacy source does not report it, but its target does
-				t.Share.Subvolume = valueOf(inv.routed[t.Route()]).Share
-			}
 			t = inv.withSettled(t, m.Tasks)
 			t.Inherited = inv.inheritedBy(t, m.Tasks)
 			inv.tasks = append(inv.tasks, t)
@@ -175,20 +171,15 @@ func (inv *Inventory) AsOf(c Copy) time.Time {
 	return c.AsOf
 }
 
-// Position returns the position of the newest snapshot of c. The records of its sender complete the report of a holder
-// on an earlier release. A holder that names no snapshot has the last one that it acknowledged.
+// Position returns the position of the newest snapshot of c. It prefers the records of the sender, which the copy may lack.
 func (inv *Inventory) Position(c Copy) model.Position {
 	t, _ := inv.Writer(c.Route())
-	origin := cmp.Or(c.Snapshot, t.Base)
-	if base := t.BasePosition; base.Origin == origin && base.Subvolume == c.Share {
+	if base := t.BasePosition; base.Origin == c.Snapshot && base.Subvolume == c.Share {
 		base.Filter = c.Ignored.ID()
 		return base
 	}
-	if c.Snapshot.IsZero() && c.Share != t.Share.Subvolume {
-		return model.Position{Subvolume: c.Share}
-	}
 	return model.Position{
-		Origin: origin, Subvolume: c.Share, Sequence: c.Sequence, Exact: c.Exact, Forks: c.Forks, Epochs: c.Epochs, Filter: c.Ignored.ID(),
+		Origin: c.Snapshot, Subvolume: c.Share, Sequence: c.Sequence, Exact: c.Exact, Forks: c.Forks, Epochs: c.Epochs, Filter: c.Ignored.ID(),
 	}
 }
 

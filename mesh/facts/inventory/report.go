@@ -16,7 +16,7 @@
 //     most an hour, and the report is then fetched again.
 //
 // A member without a watch is asked every 30 seconds, and sends its report only if the version differs. One that returns with an
-// unchanged report thus costs each other member one small query, and nobody a scan. Earlier releases scan and send for every request.
+// unchanged report thus costs each other member one small query, and nobody a scan.
 //
 // Reports are stored when their structure changes, every six hours and at shutdown, so that an idle disk can sleep.
 package inventory
@@ -80,10 +80,10 @@ type Pool struct {
 	Name     string     `json:"name"`
 	Complete bool       `json:"complete,omitempty"` // all of its replicas were read
 
-	Unplugged bool `json:"unplugged,omitempty"` // earlier releases do not report it
-	Busy      bool `json:"busy,omitempty"`      // the daemon works on it
-	Silent    bool `json:"silent,omitempty"`    // its file system hangs
-	Blocked   bool `json:"blocked,omitempty"`   // a btrfs is mounted or a server answers, but it is read-only or unusable
+	Unplugged bool `json:"unplugged,omitempty"`
+	Busy      bool `json:"busy,omitempty"`    // the daemon works on it
+	Silent    bool `json:"silent,omitempty"`  // its file system hangs
+	Blocked   bool `json:"blocked,omitempty"` // a btrfs is mounted or a server answers, but it is read-only or unusable
 }
 
 // Covers reports whether a replica that r does not list is certainly not in the named pool. A pool that r

@@ -1,13 +1,10 @@
 package inventory
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
-	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/mesh/facts/shares"
 )
 
 // maxAhead is how far in the future a time may lie because of small corrections of a clock.
@@ -62,7 +59,6 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 	for i := range r.Tasks {
 		t := &r.Tasks[i]
 		t.Share.Appliance = from
-		t.Role = cmp.Or(t.Role, shares.ReleasedRole(t.Phase))
 		toLocal(&t.CommittedAt, &t.AsOf, &t.CreatedAt)
 	}
 	for i := range r.Goals {
@@ -71,11 +67,6 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 	for i := range r.Copies {
 		c := &r.Copies[i]
 		c.ID.Holder = from
-		if change := c.MassChange; len(c.Alarms) == 0 && change.Snapshot != "" {
-			c.Alarms = []model.Alarm{{
-				Kind: model.MassChange, Snapshot: change.Snapshot, Files: change.Files, Lost: change.Lost, Until: change.PinnedUntil,
-			}}
-		}
 		toLocal(&c.TakenAt, &c.AsOf, &c.VerifiedAt, &c.ObservedAt)
 	}
 	r.At = asked

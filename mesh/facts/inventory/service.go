@@ -19,7 +19,6 @@ import (
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/clock"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
@@ -58,9 +57,6 @@ type Deps struct {
 	StateDir string
 	Rockstor bool // it manages the shares of this machine
 
-	// These read the status lists of a member that cannot send a report.
-	LegacyTasks    func(context.Context, certs.ID) (model.Listing[control.Task], error)
-	LegacyReplicas func(context.Context, certs.ID) (model.Listing[control.Replica], error)
 }
 
 // Service keeps the inventory of one appliance. It is safe for concurrent use.

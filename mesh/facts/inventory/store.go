@@ -48,7 +48,7 @@ func (svc *Service) Load() {
 	for _, s := range stored {
 		report, decodeErr := decode(s.Data)
 		if decodeErr == nil {
-			reports[s.Appliance] = report
+			reports[s.Appliance] = upgraded(report)
 		}
 		err = errors.Join(err, decodeErr)
 	}

@@ -43,7 +43,7 @@ type Task struct {
 	Pool      btrfs.UUID `json:"pool,omitzero"`
 	PoolName  string     `json:"pool_name"`
 
-	ID       btrfs.UUID   `json:"id,omitzero"` // of the share; zero for an earlier release
+	ID       btrfs.UUID   `json:"id,omitzero"` // of the share
 	Role     state.Role   `json:"role,omitempty"`
 	Former   []btrfs.UUID `json:"former,omitempty"`   // the subvolumes that the share has replaced
 	TookOver btrfs.UUID   `json:"took_over,omitzero"` // the target's subvolume whose state it last took over in place
@@ -104,7 +104,7 @@ type Task struct {
 	Acknowledged []model.Alarm `json:"-"` // alarms that the owner has ended on the source; known only there
 	UniqueWork   []string      `json:"-"` // the snapshots that are pinned for it; see model.Pin.UniqueWork
 
-	Disk DiskRelation `json:"disk,omitempty"` // earlier releases omit it
+	Disk DiskRelation `json:"disk,omitempty"`
 }
 
 // IsGone reports whether the share of t no longer exists.

@@ -104,10 +104,3 @@ func (l Link) IsTakenOver() bool {
 	})
 	return !wasTakenBack
 }
-
-// SupportsMoves reports whether both ends of l have the commands handover, failover and failback. Earlier releases
-// lack them, and do not list the parts of a replica either.
-func (l Link) SupportsMoves() bool {
-	replica, _ := l.Replica()
-	return replica.ListsParts
-}

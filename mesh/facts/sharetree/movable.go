@@ -71,10 +71,8 @@ func (s *Share) IsUndone() bool {
 	return s.Role == shares.Copy && s.PromotedFrom == nil && !isWritable
 }
 
-// IsStopped reports whether l stays stopped when the failover of its share is undone. An earlier release never resumes by itself.
-func (l Link) IsStopped() bool {
-	return l.Role == shares.Copy || (l.ID.IsZero() && l.Phase == task.Retired)
-}
+// IsStopped reports whether l stays stopped when the failover of its share is undone.
+func (l Link) IsStopped() bool { return l.Role == shares.Copy }
 
 // LeavingLink returns the link with which s would be left to an appliance for good. The command accepts a whole share
 // only if that link IsTakenOver.

@@ -15,7 +15,7 @@ import (
 type Share struct {
 	inventory.ShareID
 
-	ID       btrfs.UUID // zero if only earlier releases report it
+	ID       btrfs.UUID // zero if no report has it
 	Name     string
 	Pool     btrfs.UUID // zero if only a policy or a copy names the share
 	PoolName string     // empty if only a copy names the share

@@ -1,6 +1,6 @@
 // Package sharetree derives the shares of a mesh from its inventory: their identities, parts, roles and copies.
 //
-// Reports describe tasks and replicas, because every release reads them. This package is the only reader that concludes from
+// Reports describe tasks and replicas, because 1.3.0 reads them. This package is the only reader that concludes from
 // those which share lies in which, and which stands in for which. Its functions are pure, and nothing here is stored.
 package sharetree
 
@@ -30,7 +30,7 @@ type location struct {
 	pool, name string
 }
 
-// key identifies a share. It has names only if a report of an earlier release lacks the subvolume.
+// key identifies a share. It has names only if a stored report lacks the subvolume.
 type key struct {
 	location
 	subvolume btrfs.UUID
@@ -181,13 +181,5 @@ func (tree *Tree) PromotedFrom(c inventory.Copy) *Share {
 	if c.State != inventory.Promoted {
 		return nil
 	}
-	if !c.Promotion.Subvolume.IsZero() {
-		return tree.Find(inventory.ShareID{Appliance: c.ID.Holder, Subvolume: c.Promotion.Subvolume})
-	}
-	for _, s := range tree.shares { // an earlier release reports only the name
-		if s.Appliance == c.ID.Holder && s.PoolName == c.PoolName && s.Name == c.Promotion.Name {
-			return s
-		}
-	}
-	return nil
+	return tree.Find(inventory.ShareID{Appliance: c.ID.Holder, Subvolume: c.Promotion.Subvolume})
 }

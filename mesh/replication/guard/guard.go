@@ -13,7 +13,7 @@
 // The names of files stay in the holder's record. Only warning.WithFileNames adds them to a status, so alerts have none.
 //
 // A converted folder is the baseline of its new part, in each place. A snapshot at the conversion would not do: a target that is away
-// or behind might never receive it, and a source of an earlier release takes none.
+// or behind might never receive it.
 //
 // A replica that continues another tool's copy begins with it. Before its first review, the guard commits a snapshot of the foreign
 // parent with an earlier commit time; see [receive.Target.AdoptParent]. Alarms, retention and restores then treat it like one from an

@@ -67,30 +67,23 @@ func (in Incident) SmallLoss(losses []model.Loss) (best model.Loss, found bool) 
 }
 
 // sourceSetting returns the setting by which a source judges one of its subvolumes: its own, that of its strictest place,
-// or else the default. Earlier releases do not report theirs. leaveToPlaces means that there are only such places, and
-// that one is there to judge.
-func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) (_ model.GuardSetting, leaveToPlaces bool) {
+// or else the default.
+func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) model.GuardSetting {
 	var reported []model.GuardSetting
-	assumed := model.GuardSetting{Threshold: model.DefaultThreshold}
 	for _, t := range inv.TasksOf(source) {
-		c, exists := inv.Copy(t.Route())
+		c, _ := inv.Copy(t.Route())
 		switch {
 		case t.Share.Subvolume != share || t.Phase == task.Archived:
 		case t.Guard != model.GuardSetting{}:
-			return t.Guard.Over(model.GuardSetting{}), false
-		case !exists:
+			return t.Guard.Over(model.GuardSetting{})
 		case c.Guard != model.GuardSetting{}:
 			reported = append(reported, c.Guard)
-		default:
-			holder, _ := inv.Member(c.ID.Holder)
-			assumed.Rotating = true
-			leaveToPlaces = leaveToPlaces || (holder.Online && !c.Offline && !t.Failing)
 		}
 	}
 	if len(reported) == 0 {
-		return assumed, leaveToPlaces
+		return model.GuardSetting{Threshold: model.DefaultThreshold}
 	}
-	return slices.MinFunc(reported, model.GuardSetting.Compare), false
+	return slices.MinFunc(reported, model.GuardSetting.Compare)
 }
 
 // endSettled ends the alarms of source snapshots that the owner has acknowledged in another place. The inventory

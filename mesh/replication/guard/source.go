@@ -143,7 +143,7 @@ func keptBaselines(earlier []catalog.Entry, review model.Review, now time.Time) 
 
 // judgeSource completes the rules of c and the losses of the baselines, and returns the verdict.
 func (svc *Service) judgeSource(ctx context.Context, c comparison, baselines []baseline) (verdict, error) {
-	setting, _ := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, c.snap.Share)
+	setting := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, c.snap.Share)
 	for i, b := range baselines {
 		isExact := b.since.IsZero() && c.snap.Provenance.Moved() == nil
 		if isExact || !b.trips(setting) {
@@ -169,16 +169,7 @@ func (svc *Service) judgeSource(ctx context.Context, c comparison, baselines []b
 	if err != nil {
 		return verdict{}, err
 	}
-	setting, leaveToPlaces := sourceSetting(inv, svc.Inventory.Me, c.snap.Share)
-	if leaveToPlaces {
-		return verdict{}, nil
-	}
+	setting = sourceSetting(inv, svc.Inventory.Me, c.snap.Share)
 	c.rules = rules{setting, svc.Inventory.RoutineOfShare(c.snap.Share)}
 	return c.judge(ctx, baselines, seen)
-}
-
-// LeavesToPlaces reports whether ReviewSource raises no alarm for a subvolume, because a place of an earlier release judges it.
-func (svc *Service) LeavesToPlaces(share btrfs.UUID) bool {
-	_, leaveToPlaces := sourceSetting(svc.Inventory.Current(), svc.Inventory.Me, share)
-	return leaveToPlaces
 }

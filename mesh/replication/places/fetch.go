@@ -88,7 +88,7 @@ func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.R
 	if err != nil {
 		return wire.Returned{}, fmt.Errorf("read the answer about %s: %w", order.Name, err)
 	}
-	if !order.Origin.IsZero() && coming.Snapshot != order.Origin { // an older release selects by name
+	if coming.Snapshot != order.Origin {
 		other := problem.Errorf(problem.CodeSnapshotNotFound, "%s has another snapshot called %s.",
 			svc.Peers.NameOf(from.ID.Holder), order.Name)
 		return wire.Returned{}, errors.Join(other, ErrNoSnapshot)

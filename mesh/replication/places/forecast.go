@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/replication/thinning"
 )
 
-// Forecast asks a place what thinning would do for the runs that it has refused. An earlier release refuses the question.
+// Forecast asks a place what thinning would do for the runs that it has refused.
 func (svc *Service) Forecast(ctx context.Context, holder certs.ID, q thinning.Question) (thinning.Forecast, error) {
 	switch {
 	case holder == svc.Me && model.IsVault(q.Pool):

@@ -60,17 +60,6 @@ type Replica struct {
 	OriginalName string `json:"original_name,omitempty"`
 	// Owner is the appliance that may read a relayed copy besides its source: Origin or its successor.
 	Owner certs.ID `json:"owner,omitzero"`
-
-	// Names lists the usable snapshots, newest first, for a release that cannot ask for Records.
-	Names []SnapshotName `json:"snapshots"`
-	// Unlisted means that the holder is too old to list snapshots. It can still send one by name.
-	Unlisted bool `json:"-"`
-}
-
-// SnapshotName identifies a snapshot of a Replica.
-type SnapshotName struct {
-	Name   string     `json:"name"`
-	Origin btrfs.UUID `json:"origin"`
 }
 
 // IsRelayed reports whether r is a copy of another replica.

@@ -23,7 +23,7 @@ import (
 type local struct{ *Service }
 
 func (l local) Replicas(ctx context.Context) model.Listing[Replica] {
-	listing, err := l.Holdings(ctx, l.Me, true)
+	listing, err := l.Holdings(ctx, l.Me)
 	if err != nil {
 		return model.Listing[Replica]{Gaps: []model.Gap{{Appliance: l.Name(), Reason: err.Error()}}}
 	}
@@ -137,11 +137,8 @@ func SnapshotsOf(r inventory.Replica) []Snapshot {
 	return snapshots
 }
 
-// maxNames limits Replica.Names.
-const maxNames = 200
-
-// Holdings lists the local replicas that an appliance may read. See Request.Brief.
-func (svc *Service) Holdings(ctx context.Context, reader certs.ID, brief bool) (model.Listing[Replica], error) {
+// Holdings lists the local replicas that an appliance may read. It has each policy only once; see sharePolicies.
+func (svc *Service) Holdings(ctx context.Context, reader certs.ID) (model.Listing[Replica], error) {
 	list := svc.Inventory.ListInPools
 	if reader == svc.Me {
 		list = svc.Inventory.ListForOwner
@@ -153,14 +150,12 @@ func (svc *Service) Holdings(ctx context.Context, reader certs.ID, brief bool) (
 	listing := model.Listing[Replica]{Gaps: all.Gaps}
 	sentPolicies := map[string]bool{}
 	for _, r := range all.Items {
-		isListed := r.ID.Source == reader || (brief && svc.ownerOf(r) == reader)
+		isListed := r.ID.Source == reader || svc.ownerOf(r) == reader
 		if !isListed {
 			continue
 		}
 		described := svc.Describe(r)
 		switch {
-		case !brief:
-			described.Names = namesOf(r)
 		case sentPolicies[described.Task.Policy]:
 			described.Policy = nil
 		case described.Policy != nil:
@@ -171,7 +166,7 @@ func (svc *Service) Holdings(ctx context.Context, reader certs.ID, brief bool) (
 	return listing, nil
 }
 
-// sharePolicies gives each replica the policy that a brief list has only once.
+// sharePolicies gives each replica the policy that a list of Holdings has only once.
 func sharePolicies(list []Replica) {
 	policies := map[string]*state.Policy{}
 	for i, r := range list {
@@ -180,16 +175,6 @@ func sharePolicies(list []Replica) {
 		}
 		list[i].Policy = policies[r.Task.Policy]
 	}
-}
-
-func namesOf(r inventory.Replica) []SnapshotName {
-	var names []SnapshotName
-	for _, s := range slices.Backward(r.Snapshots) {
-		if s.Problem == "" && len(names) < maxNames {
-			names = append(names, SnapshotName{s.Dir, s.Snapshot})
-		}
-	}
-	return names
 }
 
 // Describe returns what this appliance knows about one of its replicas.

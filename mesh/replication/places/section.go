@@ -47,7 +47,7 @@ type Request struct {
 	History  control.HistoryRequest `json:"history,omitzero"`
 	Replica  Selector               `json:"replica,omitzero"`
 	Thinning thinning.Question      `json:"thinning,omitzero"`
-	// Brief asks for Holdings with relayed copies, without Replica.Names, and with each policy only once.
+	// Brief is set in every request for Holdings. Without it, 1.3.0 omits the relayed copies.
 	Brief bool `json:"brief,omitempty"`
 }
 
@@ -102,13 +102,6 @@ func Read[T any](ctx context.Context, c *contact.Service, peer certs.ID, req Req
 		}
 	}
 	return model.Listing[T]{}, errListChanged
-}
-
-// Reader returns a function that reads one section of any member.
-func Reader[T any](c *contact.Service, section Section) func(context.Context, certs.ID) (model.Listing[T], error) {
-	return func(ctx context.Context, peer certs.ID) (model.Listing[T], error) {
-		return Read[T](ctx, c, peer, Request{Section: section})
-	}
 }
 
 func readOnce[T any](ctx context.Context, c *contact.Service, peer certs.ID, req Request) (model.Listing[T], error) {

@@ -26,7 +26,7 @@ func (s *sending) usesDelta() bool {
 }
 
 // isReplicaDamaged reports whether the target has found damage. Its answer to the offer is current, but
-// older releases report damage only through the inventory.
+// covers only the snapshots that it lists.
 func (s *sending) isReplicaDamaged() bool {
 	if slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.Damaged }) {
 		return true

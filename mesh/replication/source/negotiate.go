@@ -68,8 +68,7 @@ func (s *sending) allowAfterFilteredRestore(ctx context.Context, refusal plan.De
 		return plan.Decision{}, err
 	}
 	replica, _ := inv.Copy(s.svc.Inventory.Task(s.task).Route())
-	readsForks := replica.SnapshotName != "" // an earlier release would prune the last snapshot with the ignored files
-	if !readsForks || replica.State != inventory.Intact || !restoration.Forks.LostIgnoredFilesOf(replica.Share) {
+	if replica.State != inventory.Intact || !restoration.Forks.LostIgnoredFilesOf(replica.Share) {
 		return refusal, nil
 	}
 	return plan.Decision{Action: plan.Full, Reason: "the share was restored without its ignored files"}, nil

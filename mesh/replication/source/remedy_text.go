@@ -15,8 +15,6 @@ import (
 var unthinned = map[model.Unthinned]string{
 	model.ThinAlarm:       "because an alarm is open",
 	model.ThinUnchecked:   "because the new snapshots could not be checked for a mass change",
-	model.ThinOlderTarget: "because the target runs an earlier release; upgrade it",
-	model.ThinOlderGuard:  "because another place of the share runs an earlier release; upgrade it",
 	model.ThinTooLittle:   "because the run would still not fit: the rest is protected, or kept by --keep-at-least",
 	model.ThinUnknownSize: "because the size of the run is unknown",
 	model.ThinFreesLater:  "because its storage keeps deleted files",

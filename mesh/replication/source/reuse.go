@@ -40,7 +40,7 @@ func (d runDemand) judge(snap btrfs.Snapshot) reuse {
 	isWaiting := func(s btrfs.Snapshot) bool { return s.UUID == snap.UUID && catalog.InBacklog(s, d.task.Name) }
 	isOnTarget := slices.ContainsFunc(d.onTarget, func(h wire.Held) bool { return h.UUID == snap.Origin })
 	wasSpoiled := snap.Origin == d.task.Base && (len(d.onTarget) > 0 || d.isDamaged)
-	precedesTarget := len(d.onTarget) > 0 && snap.Time.Before(d.onTarget[0].Taken) // earlier releases order by time
+	precedesTarget := len(d.onTarget) > 0 && snap.Time.Before(d.onTarget[0].Taken) // snapshots without a sequence are ordered by time
 	switch {
 	case isOnTarget, wasSpoiled, snap.OTransID <= d.parent.OTransID, snap.Time.After(d.now):
 		return never

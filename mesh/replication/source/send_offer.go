@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"btrmesh/internal/stall"
-	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
@@ -20,9 +19,6 @@ func (s toPool) ask(ctx context.Context, open []state.Run) (have wire.Have, err 
 		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
 		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
 		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Lineage, shares.Lineage(s.task)),
-	}
-	if keep, err := plan.ParseKeep(offer.Keep); err == nil && keep.Yearly > 0 {
-		offer.Keep, offer.FullKeep = keep.WithoutYearly().String(), offer.Keep
 	}
 	if !s.task.Set.IsZero() {
 		offer.Set, offer.SetPath = s.task.Set, s.task.Share

@@ -20,9 +20,6 @@ func (s *sending) permitThinning(ctx context.Context) (*wire.Thinning, model.Unt
 	if !s.task.Thins() || s.isRestore() {
 		return nil, ""
 	}
-	if !s.have.Thins {
-		return nil, model.ThinOlderTarget
-	}
 	tasks, err := state.Read(s.svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		s.svc.Log.Warn("tasks not read", "task", s.task.Name, "err", err)
@@ -71,9 +68,6 @@ func (s *sending) findAlarm(ctx context.Context, running []state.Task) (model.Un
 		isTakenTogether := isSameSet(t, s.task) && t.Target == s.task.Target && t.TargetPool == s.task.TargetPool
 		if t.Name != s.task.Name && !isTakenTogether {
 			continue
-		}
-		if s.svc.Guard.LeavesToPlaces(t.ShareUUID) {
-			return model.ThinOlderGuard, nil
 		}
 		if err := s.svc.review(ctx, s.pool, t.ShareUUID); err != nil {
 			return "", err

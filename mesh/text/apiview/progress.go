@@ -29,43 +29,20 @@ func (svc *Service) placeProgressOf(t state.Task) *control.PlaceProgress {
 	return nil
 }
 
-// IncomingProgress returns the figures that other appliances report for their copies to self. For an earlier release,
-// it adds up the active runs.
+// IncomingProgress returns the figures that other appliances report for their copies to self.
 func IncomingProgress(self string, tasks []control.MeshTask) (places []control.PlaceProgress) {
-	isReported := map[int]bool{} // by index in places
 	for _, t := range tasks {
-		if t.Target != self || t.Progress == nil || !t.AsOf.IsZero() { // an old answer may show a run that has ended
+		if t.Target != self || t.PlaceProgress == nil || !t.AsOf.IsZero() { // an old answer may show a run that has ended
 			continue
 		}
-		i := slices.IndexFunc(places, func(p control.PlaceProgress) bool { return p.Source == t.Appliance && p.Pool == t.TargetPool })
-		if i < 0 {
-			i = len(places)
-			places = append(places, control.PlaceProgress{Source: t.Appliance, Appliance: self, Pool: t.TargetPool})
-		}
-		switch {
-		case t.PlaceProgress != nil:
-			places[i].Progress = t.PlaceProgress.Progress
-			isReported[i] = true
-		case !isReported[i]:
-			places[i].Progress = addProgress(places[i].Progress, progressOfRun(t.Task))
+		isListed := slices.ContainsFunc(places, func(p control.PlaceProgress) bool { return p.Source == t.Appliance && p.Pool == t.TargetPool })
+		if !isListed {
+			places = append(places, control.PlaceProgress{
+				Source: t.Appliance, Appliance: self, Pool: t.TargetPool, Progress: t.PlaceProgress.Progress,
+			})
 		}
 	}
 	return places
-}
-
-func progressOfRun(t control.Task) control.Progress {
-	run := t.Progress
-	p := control.Progress{
-		FirstCopy: t.LagSeconds == nil, Running: 1, StartedAt: run.Started,
-		DoneBytes: run.AppliedBytes, TotalBytes: max(run.AppliedBytes, run.EstimateBytes),
-	}
-	if run.EstimateBytes == 0 {
-		p.Unmeasured = 1
-	}
-	if run.BytesPerSecond != nil {
-		p.BytesPerSecond = *run.BytesPerSecond
-	}
-	return p
 }
 
 // TotalProgress sums up all places. It returns nil if no run is active.

@@ -8,7 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 )
 
-// Errors, warnings and plans reach a client as finished sentences, some from other appliances and earlier releases. This file
+// Errors, warnings and plans reach a client as finished sentences, some from other appliances. This file
 // looks their words up in a Glossary. Text that is built from values uses the functions in place.go instead.
 
 const snapshotLayout = "20060102T150405Z"

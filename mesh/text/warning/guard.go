@@ -133,7 +133,7 @@ func (svc *Service) acceptedNote(tree *sharetree.Tree, c inventory.Copy) control
 	switch {
 	case len(incident.Of(tree.Inventory, c.ID.Source)) > 0: // it must not end another incident
 		hint = at.acknowledge(c.Accepted[0].Snapshot)
-	case c.SeeksEvidence && writer.Routine > c.Routine: // each release that seeks evidence has routines
+	case c.SeeksEvidence && writer.Routine > c.Routine:
 		hint = svc.routineHint(c.ID.Holder, c.ID.Source, at.share)
 	}
 	note := apiview.Condition("guard.accepted", at.subject, control.Note, []string{hint},
@@ -164,9 +164,9 @@ type alarmPlace struct {
 	addIgnored      []string                        // see addIgnoredHints
 	// These return the commands for a snapshot.
 	diff, restore, acknowledge func(snapshot string) string
-	// These are empty if one of the appliances may run an earlier release. A relayed replica has only acknowledgeAll.
+	// These are empty if no task is known to write the replica. A relayed one has only acknowledgeAll.
 	rollBack, acknowledgeAll, routine string
-	acknowledgeNewer                  string // ends all alarms about newer work; empty if the holder may lack that command
+	acknowledgeNewer                  string // ends all alarms about newer work
 }
 
 func (at alarmPlace) locate() (pool, name string) {
@@ -237,7 +237,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", address, snapshot, as))
 		},
 		acknowledge: func(snapshot string) string {
-			if all := slices.Concat(c.Alarms, c.Accepted); len(all) == 1 && all[0].Kind == model.MassChange { // the holder may run an earlier release
+			if all := slices.Concat(c.Alarms, c.Accepted); len(all) == 1 && all[0].Kind == model.MassChange { // the only alarm needs no name
 				return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", address))
 			}
 			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", address, snapshot))
@@ -250,14 +250,11 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	if c.Offline {
 		at.place += " (offline)"
 	}
-	if c.ID.Holder == svc.Me || len(c.Epochs) > 0 { // each release that reports epochs has the command
-		at.acknowledgeNewer = svc.View.On(c.ID.Holder, acknowledgeNewerWork(svc.Peers.NameOf(c.ID.Source)))
-	}
-	isBetweenNewReleases := c.ListsParts
-	if isBetweenNewReleases && (writer.Kind.OfShare() || writer.Kind == lifecycle.Relay) {
+	at.acknowledgeNewer = svc.View.On(c.ID.Holder, acknowledgeNewerWork(svc.Peers.NameOf(c.ID.Source)))
+	if writer.Kind.OfShare() || writer.Kind == lifecycle.Relay {
 		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
 	}
-	if isBetweenNewReleases && writer.Kind.OfShare() {
+	if writer.Kind.OfShare() {
 		at.host = tree.Host(c)
 		at.rollBack = svc.rollBackHint(at.host)
 	}

@@ -248,7 +248,7 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		scope.Appliances = append(scope.Appliances, svc.Peers.NameOf(t.Target))
 	}
 	member, _ := inv.Member(source)
-	isStuck := func(t inventory.Task) bool { return !svc.View.Inventory.IsAdvancing(t) }
+	isStuck := func(t inventory.Task) bool { return t.FirstCopy != inventory.Advancing }
 	hasEnoughTasks := !p.Goal.IsShort()
 	areAdvancing := len(behind) > 0 && member.Online && !slices.ContainsFunc(behind, isStuck)
 	if areAdvancing && hasEnoughTasks && p.Status != health.Offline { // an offline copy is complete
