@@ -175,7 +175,6 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	f.narrow(r)
 	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
-	renameDeprecatedFields(r.Form)
 	invalid := f.parse(r.Form, r.Method == http.MethodPost)
 	ctx := withOrigin(r.Context(), r, built)
 	if submitted && invalid != nil {

@@ -17,7 +17,7 @@ func TestEditSettings_RetentionInputs(t *testing.T) {
 		{stored: stored, posted: "keep-target.last=24&keep-target.hourly=&keep-target.daily=14&keep-target.weekly=0"},
 		{stored: stored, posted: "keep-target.last=&keep-target.yearly=+3+", want: "yearly=3"},
 		{stored: stored, posted: "keep-target=7+days", want: "last=24,hourly=26,daily=9"},
-		{stored: stored, posted: "keep_target=5", want: "last=5"},
+		{stored: stored, posted: "keep-target=5", want: "last=5"},
 		{stored: stored, posted: "keep-target=", want: defaultSettings(false).KeepTarget},
 		{stored: stored, posted: "keep-target.last=0&keep-target.daily=", isInvalid: true},
 		{stored: stored, posted: "keep-target.last=24&keep-target.daily=-1", isInvalid: true},
@@ -33,7 +33,6 @@ func TestEditSettings_RetentionInputs(t *testing.T) {
 			t.Fatal(err)
 		}
 		joinGroups(values, e.fields)
-		renameDeprecatedFields(values)
 		err = (&formState{form: &form{Fields: e.fields}}).parse(values, true)
 		got := ""
 		if e.patch.KeepTarget != nil {

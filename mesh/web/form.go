@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -234,17 +233,4 @@ func (f *formState) Section(advanced bool) []*field {
 // Expanded reports whether an advanced field has input or an error.
 func (f *formState) Expanded() bool {
 	return slices.ContainsFunc(f.Section(true), func(one *field) bool { return one.edited || one.Error != nil })
-}
-
-// renameDeprecatedFields translates the task fields that earlier releases accepted.
-func renameDeprecatedFields(values url.Values) {
-	for _, field := range []struct{ deprecated, name, unit string }{
-		{"keep_source", "keep-source", ""},
-		{"keep_target", "keep-target", ""},
-		{"limit", "bwlimit", " MiB/s"},
-	} {
-		if value := strings.TrimSpace(values.Get(field.deprecated)); value != "" && !values.Has(field.name) {
-			values.Set(field.name, value+field.unit)
-		}
-	}
 }

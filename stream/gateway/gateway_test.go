@@ -283,7 +283,7 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-func TestAnnouncement_IsAnAddressThatEarlierReleasesIgnore(t *testing.T) {
+func TestAnnouncement_IsAnAddressThatDialsIgnore(t *testing.T) {
 	id := identity(t).ID()
 	for _, at := range []string{"gateway.example.org:7945", "192.0.2.1:443", "[2001:db8::1]:7945"} {
 		entry, err := Announcement(id, at)

@@ -126,7 +126,7 @@ func TestGateway_MemberIsUsedOnceTheHintIsFollowed(t *testing.T) {
 	n := lab.NewInternet(t)
 	server, old := n.AddServer("server"), n.AddServer("nas-old")
 	server.Start()
-	old.StartRelease(lab.ReleaseEca60df)
+	old.StartRelease(lab.PreviousRelease())
 	a, _ := n.AddHome("nas-a", lab.RouterKind{RandomPorts: true})
 	b, _ := n.AddHome("nas-b", lab.RouterKind{RandomPorts: true})
 	for _, joiner := range []*lab.Appliance{a, b} {

@@ -41,26 +41,21 @@ func TestProtection_ReplicaDeletedOrModifiedOnDisk(t *testing.T) {
 //test:full
 func TestProtection_PreviousReleaseAsPeer(t *testing.T) {
 	t.Parallel()
-	for _, r := range lab.Releases() {
-		t.Run(r.Commit, func(t *testing.T) {
-			t.Parallel()
-			l := lab.New(t, "old", "new")
-			old, current := l.Nodes[0], l.Nodes[1]
-			old.StartRelease(r)
-			current.Start()
-			lab.Pair(current, old)
-			lab.Fill(t, current.Share("photos"), "file", 1<<20)
-			replicateDaily(current, old)
-			wantDeletedReplicaResent(t, current, old, current)
+	l := lab.New(t, "old", "new")
+	old, current := l.Nodes[0], l.Nodes[1]
+	old.StartRelease(lab.PreviousRelease())
+	current.Start()
+	lab.Pair(current, old)
+	lab.Fill(t, current.Share("photos"), "file", 1<<20)
+	replicateDaily(current, old)
+	wantDeletedReplicaResent(t, current, old, current)
 
-			current.Must("pool", "allow", "tank", old.Name)
-			old.Share("photos")
-			replicateDaily(old, current)
-			lab.WantShares("safe safe", current)
-			old.Must("task", "disable", "photos-new")
-			lab.WantShares("safe", current)
-		})
-	}
+	current.Must("pool", "allow", "tank", old.Name)
+	old.Share("photos")
+	replicateDaily(old, current)
+	lab.WantShares("safe safe", current)
+	old.Must("task", "disable", "photos-new")
+	lab.WantShares("safe", current)
 }
 
 //test:full

@@ -143,11 +143,11 @@ func TestRepair_SourceDamageHintsRestoreTheFile(t *testing.T) {
 }
 
 //test:full
-func TestRelease_SourceIsGuardedAndRepairsAfterUpgrade(t *testing.T) {
+func TestRelease_SourceIsGuardedAndRepairs(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
 	f := &lab.FileLab{Tb: t, A: l.Nodes[0], B: l.Nodes[1], Share: l.Nodes[0].Share("photos")}
-	f.A.StartRelease(lab.Release07e4518)
+	f.A.StartRelease(lab.PreviousRelease())
 	f.B.Start()
 	lab.Pair(f.A, f.B)
 	f.Commit(`touch {1..20}; seq 99999 >file`)
@@ -155,9 +155,6 @@ func TestRelease_SourceIsGuardedAndRepairsAfterUpgrade(t *testing.T) {
 	f.B.AwaitWarning("guard.mass_change")
 
 	f.CorruptReplica("file", 0)
-	f.B.Refuses(problem.ExitConflict, "too old to repair", "replica", "repair", "photos@nas-a")
-	f.A.Upgrade()
-	f.Commit(`touch note`)
-	pasteLast(f.B, f.B.AwaitWarning("replica.damaged").Hints[0])
+	f.B.Must("replica", "repair", "photos@nas-a")
 	lab.WantEqual(f.A, f.B, "photos-nas-b", "photos")
 }

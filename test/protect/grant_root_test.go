@@ -37,17 +37,19 @@ func TestPoolAllow_KeepsOmittedLimits(t *testing.T) {
 }
 
 //test:full
-func TestGrant_OlderTargetNeedsNestedSubvolumeListed(t *testing.T) {
+func TestGrant_StoredExactListNeedsNestedSubvolumeListed(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
 	raw := a.Share("photos") + "/raw"
 	lab.MustRun(t, "btrfs", "subvolume", "create", raw)
 	lab.MustRun(t, "cp", "/etc/passwd", raw)
-	a.Start()
+	a.StartRelease(lab.ReleaseEca60df)
 	b.StartRelease(lab.ReleaseEca60df)
 	lab.Pair(a, b)
 	b.Must("pool", "allow", "tank", "nas-a", "--share", "photos")
+	lab.UpgradeTogether(a, b)
+	l.WaitUntilOnline()
 
 	const explanation = "older release"
 	const hint = "on nas-b: sudo btrmesh pool allow tank nas-a --add-share photos/raw"

@@ -203,7 +203,7 @@ func TestGrant_IncludesNestedSubvolumes(t *testing.T) {
 	})
 }
 
-// An older source compares the list by exact names, and its hint adds the nested subvolume.
+// The hint of a source may add a nested subvolume by its exact name.
 func TestAllowPool_ListsAddedSubvolumeOfAllowedShare(t *testing.T) {
 	meshtest.WithStranger(t, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		meshtest.Allow(a.T, b, control.AllowPool{Shares: []string{"photos"}})

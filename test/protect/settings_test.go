@@ -3,7 +3,6 @@ package protect
 import (
 	"encoding/json"
 	"fmt"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -112,15 +111,6 @@ func TestFailback_BeforeSourceNoticesPromotion(t *testing.T) {
 			f.T.Errorf("the task after the failback is %s, want %s", resumed.Name, task)
 		}
 		b.WantReplicaOf(a, "photos")
-	})
-}
-
-func TestWeb_AcceptsDeprecatedFieldNames(t *testing.T) {
-	meshtest.PairWithTask(t, 3600, func(f *meshtest.Cluster, a, _ *meshtest.Member, task string) {
-		a.Browse().Does("/tasks/"+task, "edit", url.Values{"keep_source": {"5"}, "keep_target": {"7"}, "limit": {"3"}})
-		if got := a.Shown(task); got.KeepSource != 5 || got.KeepTarget != "last=7" || got.LimitBytesPerSecond != 3<<20 {
-			f.T.Errorf("the settings are %+v", got.TaskSettings)
-		}
 	})
 }
 

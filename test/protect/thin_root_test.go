@@ -199,27 +199,6 @@ func TestThin_RealPlaces(t *testing.T) {
 	}
 }
 
-//test:full
-func TestThin_OlderTargetStops(t *testing.T) {
-	t.Parallel()
-	l := lab.New(t, "nas-a")
-	p := &thinnedPlace{source: l.Nodes[0], holder: l.Add("nas-b", 1, 512<<20), videoBytes: 40 << 20}
-	p.source.Start()
-	p.holder.StartRelease(lab.Release{Commit: "09c29e16"})
-	lab.Pair(p.source, p.holder)
-	p.protect("nas-b")
-	for range 3 {
-		p.replaceVideo()
-		p.source.Must("sync")
-	}
-	before := p.snapshots()
-	lab.MustRun(t, "fallocate", "--length", fmt.Sprint(p.holder.SettledFree()-40<<20), filepath.Join(p.holder.Pool.Path(), "other-data"))
-	p.replaceVideo()
-	if _, diag, code := p.source.Run("sync"); code == 0 || !strings.Contains(diag, "runs an earlier release") || p.hasLost(before) {
-		t.Errorf("sync exits with %d, and %v became %v:\n%s", code, before, p.snapshots(), diag)
-	}
-}
-
 //test:long
 func TestThin_IgnoredFilesNeedNoRoom(t *testing.T) {
 	t.Parallel()

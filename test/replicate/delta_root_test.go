@@ -66,7 +66,7 @@ func TestDelta_ReachesPreviousRelease(t *testing.T) {
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
 	a.Start()
-	b.StartRelease(lab.Release07e4518)
+	b.StartRelease(lab.PreviousRelease())
 	lab.Pair(a, b)
 	d := replicatedDocument(t, a, a.Share("photos"))
 	d.Data = append(d.Data, make([]byte, 1<<20)...)

@@ -4,17 +4,14 @@ package replicate
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"btrmesh/mesh/core/control"
-	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
 )
 
-// releasePair returns paired appliances, of which the named one runs release 07e4518.
+// releasePair returns paired appliances, of which the named one runs the previous release.
 func releasePair(t *testing.T, old string) (a, b *lab.Appliance, share string) {
 	t.Helper()
 	l := lab.New(t, "nas-a", "nas-b")
@@ -22,7 +19,7 @@ func releasePair(t *testing.T, old string) (a, b *lab.Appliance, share string) {
 	share = a.Share("photos")
 	for _, node := range l.Nodes {
 		if node.Name == old {
-			node.StartRelease(lab.Release07e4518)
+			node.StartRelease(lab.PreviousRelease())
 		} else {
 			node.Start()
 		}
@@ -50,24 +47,6 @@ func TestFirstRun_FindsBaseBehindManySnapshots(t *testing.T) {
 			lab.WantEqual(a, b, "photos-nas-b", "photos")
 		})
 	}
-}
-
-//test:full
-func TestVerify_PagesThroughReleasedSource(t *testing.T) {
-	a, b, share := releasePair(t, "nas-a")
-	for i := range 5000 {
-		if err := os.WriteFile(filepath.Join(share, fmt.Sprint("file", i)), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	const text = "on the second page "
-	if err := os.WriteFile(filepath.Join(share, "last"), []byte(strings.Repeat(text, 1000)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "86400")
-	a.Must("task", "run", "photos-nas-b", "--wait")
-	btrfstest.Corrupt(t, b.Pool, []byte(text))
-	b.Refuses(1, "last: cannot be read on the target", "replica", "verify", "photos@nas-a", "--deep")
 }
 
 //test:full

@@ -214,12 +214,12 @@ func replicaSidecar(a *lab.Appliance, share string) (s receive.Sidecar) {
 }
 
 //test:full
-func TestRelease_TargetGetsRelativesInFull(t *testing.T) {
+func TestRelease_TargetGetsRelatives(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
 	a.Start()
-	b.StartRelease(lab.Release07e4518)
+	b.StartRelease(lab.PreviousRelease())
 	lab.Pair(a, b)
 	_, image := a.Replicates("image", b)
 	cloneImage(a, image, "clone")

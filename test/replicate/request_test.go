@@ -103,7 +103,7 @@ func TestRun_FulfilsRequestFromBeforeClockWasSetBack(t *testing.T) {
 			return tx.ChangeTask(name, func(t *state.Task) { t.RunRequested = time.Now().AddDate(2, 0, 0) })
 		})
 		before := a.Fake.Calls(btrfstest.OpGeneration)
-		a.WakeUp()
+		a.Set(name, `{"keep_target":"9"}`) // wakes the scheduler
 		time.Sleep(2 * time.Second)
 
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "newer")

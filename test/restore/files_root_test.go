@@ -216,19 +216,6 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 }
 
 //test:full
-func TestFile_NamesReleasedTargetAsNotSearched(t *testing.T) {
-	t.Parallel()
-	l := lab.New(t, "nas-a", "nas-b")
-	f := &lab.FileLab{Tb: t, A: l.Nodes[0], B: l.Nodes[1], Share: l.Nodes[0].Share("photos")}
-	f.A.Start()
-	f.B.StartRelease(lab.Release07e4518)
-	lab.Pair(f.A, f.B)
-	f.Commit(`echo one >note`)
-	f.A.Refuses(problem.ExitUnreachable, "nas-b: pool tank was not searched: its version", "file", "versions", "photos/other")
-	lab.WantIncrement(t, f.A, f.B, "photos-nas-b", f.Share)
-}
-
-//test:full
 func TestDamage_CountsWhicheverCommandFindsIt(t *testing.T) {
 	t.Parallel()
 	for name, find := range map[string]func(*lab.FileLab){

@@ -67,15 +67,13 @@ func TestFileTest_RestoresFromTheCopyAndOverwritesNothing(t *testing.T) {
 	}
 }
 
-// The holder runs eca60df, which knows neither kept files nor limits for restores.
-//
 //test:full
 func TestFileRestore_ContinuesAfterCrash(t *testing.T) {
 	l := lab.New(t, "nas-a", "nas-b")
 	f := &lab.FileLab{Tb: t, A: l.Nodes[0], B: l.Nodes[1], Share: l.Nodes[0].Share("photos")}
 	original := filepath.Join(t.TempDir(), "large")
 	f.A.Start()
-	f.B.StartRelease(lab.ReleaseEca60df)
+	f.B.Start()
 	lab.Pair(f.A, f.B)
 	f.Commit("head -c 32M /dev/urandom | tee large >" + original)
 	f.Commit("rm large")

@@ -124,12 +124,8 @@ func TestUpgrade_RestoresNamedSnapshotWithSeparatelyCopiedPart(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
-	for _, old := range lab.Releases() {
-		if old.Commit == "eca60df" {
-			a.StartRelease(old)
-		}
-	}
-	b.Start()
+	a.StartRelease(lab.ReleaseEca60df)
+	b.StartRelease(lab.ReleaseEca60df)
 	lab.Pair(a, b)
 	a.InPool(`btrfs subvolume create vm; btrfs subvolume create vm/disk; echo 1 >vm/f; echo 1 >vm/disk/f`)
 	for _, share := range []string{"vm", "vm/disk"} {
@@ -142,6 +138,8 @@ func TestUpgrade_RestoresNamedSnapshotWithSeparatelyCopiedPart(t *testing.T) {
 		a.InPool(`echo 2 >` + share + `/f`)
 		a.RunAll()
 	}
+	lab.UpgradeTogether(a, b)
+	l.WaitUntilOnline()
 	snapshots := lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "vm@nas-a")
 	for i, want := range []struct{ warning, files string }{{"disk is from snapshot", "2 1"}, {"disk is left empty", "1"}} {
 		name := snapshots[i].Name

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
@@ -156,30 +155,25 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 }
 
 //test:full
-func TestRestore_FetchesFromEachRelease(t *testing.T) {
-	for _, old := range lab.Releases() {
-		t.Run(old.Commit, func(t *testing.T) {
-			t.Parallel()
-			l := lab.New(t, "nas-a", "nas-b")
-			a, b := l.Nodes[0], l.Nodes[1]
-			a.Start()
-			b.StartRelease(old)
-			lab.Pair(a, b)
-			a.MakeShares(lab.NestedSet...)
-			a.Must("policy", "add", "everything", "--all", "--exclude", "restored*", "--copies", "1", "--every", "1h", "--yes")
-			var names []string
-			for _, version := range []string{"first", "second"} {
-				time.Sleep(time.Second) // 07e4518 gives one name to all snapshots of a second
-				a.Stamp(version, lab.NestedSet...)
-				a.RunAll()
-				names = append(names, lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a")[0].Name)
-			}
-			loseShare(a, "photos/raw", "photos")
-			a.WantRestored("second", "task", "restore", "photos-nas-b")
-			a.WantRestored("first", "task", "restore", "photos-nas-b", "--snapshot", names[0])
-			a.Refuses(problem.ExitNotFound, names[0], "task", "restore", "photos-nas-b", "--snapshot", "20010101T000000Z", "--as", "none")
-		})
+func TestRestore_FetchesFromPreviousRelease(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b := l.Nodes[0], l.Nodes[1]
+	a.Start()
+	b.StartRelease(lab.PreviousRelease())
+	lab.Pair(a, b)
+	a.MakeShares(lab.NestedSet...)
+	a.Must("policy", "add", "everything", "--all", "--exclude", "restored*", "--copies", "1", "--every", "1h", "--yes")
+	var names []string
+	for _, version := range []string{"first", "second"} {
+		a.Stamp(version, lab.NestedSet...)
+		a.RunAll()
+		names = append(names, lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a")[0].Name)
 	}
+	loseShare(a, "photos/raw", "photos")
+	a.WantRestored("second", "task", "restore", "photos-nas-b")
+	a.WantRestored("first", "task", "restore", "photos-nas-b", "--snapshot", names[0])
+	a.Refuses(problem.ExitNotFound, names[0], "task", "restore", "photos-nas-b", "--snapshot", "20010101T000000Z", "--as", "none")
 }
 
 //test:full

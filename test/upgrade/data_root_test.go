@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/state"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
 )
@@ -181,28 +179,16 @@ func upgradeMarkedHistory(t *testing.T, old lab.Release) {
 	holders := holdersOf(a)
 	history := writeMarkedHistory(a, b, c)
 	history.wantShown(b)
+	expiring := replicateVersion(a, "before the upgrade", b)
 
-	t.Log("an old source with a new target")
-	b.Upgrade()
-	l.WaitUntilOnline()
-	history.wantShown(b)
-	a.WantRestored("pinned", "task", "restore", "photos-nas-b", "--snapshot", history.pinned)
-	expiring := replicateVersion(a, "from the old source", b)
-
-	t.Log("a new source with an old target")
-	a.Upgrade()
+	if old == lab.PreviousRelease() {
+		history.upgradeOneByOne(l)
+	} else {
+		lab.UpgradeTogether(a, b, c)
+	}
 	l.WaitUntilOnline()
 	a.AwaitWarning("guard.mass_change")
-	b.Kill(syscall.SIGTERM) // leaves only the old target to restore from
-	a.WantRestored("intact", "task", "restore", "photos-nas-c", "--snapshot", history.intact)
-	b.Start()
-	l.WaitUntilOnline()
-	replicateVersion(a, "from the new source", b)
-	c.WantRestored("from the new source", "replica", "restore", "photos@nas-a")
-
-	t.Log("all are upgraded")
-	c.Upgrade()
-	l.WaitUntilOnline()
+	a.WantRestored("pinned", "task", "restore", "photos-nas-b", "--snapshot", history.pinned)
 	a.MakeShares("video")
 	a.Eventually(4*lab.Patience, "the policy is reconciled", func() bool {
 		time.Sleep(time.Second)
@@ -222,53 +208,28 @@ func upgradeMarkedHistory(t *testing.T, old lab.Release) {
 	}
 }
 
-// storeAlert records an alert and a channel in the state of a stopped appliance, which takes a daemon minutes.
-func storeAlert(a *lab.Appliance) {
+// upgradeOneByOne upgrades a target, the source and the other target, and uses the mesh after each of the first two.
+func (h markedHistory) upgradeOneByOne(l *lab.Lab) {
+	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
 	a.T.Helper()
-	store, closeStore := a.OpenStore()
-	defer closeStore()
-	alert := state.AlertDelivery{Code: "task.late", Subject: "photos-nas-b", Text: "photos is late.", Told: []string{"mail"}}
-	channel := state.AlertChannel{Version: state.AlertChannelVersion, Name: "ntfy-1", Kind: "ntfy", URL: "http://127.0.0.1:1/topic"}
-	err := store.Update(func(tx *state.Tx) error { return errors.Join(tx.PutAlertDelivery(alert), tx.PutAlertChannel(channel)) })
-	if err != nil {
-		a.T.Error(err)
-	}
-}
-
-//test:full
-func TestDowngrade_OldReleaseHonoursNewPins(t *testing.T) {
-	t.Parallel()
-	lab.ForReleasesSince(t, lab.ReleaseEca60df, downgradeWithPins)
-}
-
-func downgradeWithPins(t *testing.T, old lab.Release) {
-	t.Helper()
-	l := lab.NewMesh(t, 2)
-	a, b := l.Nodes[0], l.Nodes[1]
-	a.MakeShares(lab.NestedSet...)
-	addTightPolicy(a, 1)
-	l.WaitForPolicy(a, len(lab.NestedSet))
-	pinned := replicateVersion(a, "pinned", b)
-	b.Must("snapshot", "pin", "photos@nas-a", pinned, "--note", pinNote)
-	pinnedOnSource := replicateVersion(a, "pinned on the source", b)
-	a.Must("snapshot", "pin", "photos", pinnedOnSource)
-	expiring := replicateVersion(a, "expiring", b)
-
-	for _, node := range l.Nodes {
-		node.Kill(syscall.SIGTERM)
-		storeAlert(node)
-		node.StartRelease(old)
-		node.Must("state", "check")
-	}
+	a.T.Log("an old source with a new target")
+	b.Upgrade()
 	l.WaitUntilOnline()
-	replicateVersion(a, "first after going back", b)
-	replicateVersion(a, "second after going back", b)
-	awaitExpiry(b, expiring)
-	awaitExpiry(b, pinnedOnSource)
-	wantPin(b, pinned, control.PinManual, pinNote)
-	b.WantRestored("pinned", "replica", "restore", "photos@nas-a", "--snapshot", pinned)
-	b.WantRestored("second after going back", "replica", "restore", "photos@nas-a")
-	a.WantRestored("pinned on the source", "task", "restore", "photos-nas-b", "--snapshot", pinnedOnSource)
+	h.wantShown(b)
+	a.WantRestored("pinned", "task", "restore", "photos-nas-b", "--snapshot", h.pinned)
+	replicateVersion(a, "from the old source", b)
+
+	a.T.Log("a new source with an old target")
+	a.Upgrade()
+	l.WaitUntilOnline()
+	a.AwaitWarning("guard.mass_change")
+	b.Kill(syscall.SIGTERM) // leaves only the old target to restore from
+	a.WantRestored("intact", "task", "restore", "photos-nas-c", "--snapshot", h.intact)
+	b.Start()
+	l.WaitUntilOnline()
+	replicateVersion(a, "from the new source", b)
+	c.WantRestored("from the new source", "replica", "restore", "photos@nas-a")
+	c.Upgrade()
 }
 
 // In each script, a release stores something, and the current code then uses it.

@@ -4,13 +4,12 @@ package upgrade
 
 import (
 	"slices"
-	"syscall"
 	"testing"
 
 	"btrmesh/test/support/lab"
 )
 
-// protectedPair returns two appliances, of which the first protects photos and photos/raw. The named ones run the last release.
+// protectedPair returns two appliances, of which the first protects photos and photos/raw. The named ones run the release.
 func protectedPair(t *testing.T, r lab.Release, old ...string) (a, b *lab.Appliance) {
 	t.Helper()
 	l := lab.New(t, "nas-a", "nas-b")
@@ -47,15 +46,10 @@ func failBack(t *testing.T, a *lab.Appliance, work string) {
 //test:full
 func TestFailover_WorksWithAReleaseOnEitherSide(t *testing.T) {
 	t.Parallel()
-	lab.ForReleasesSince(t, lab.Release829dfe29, failOverWithRelease)
-}
-
-func failOverWithRelease(t *testing.T, r lab.Release) {
-	t.Helper()
 	for _, old := range []string{"nas-a", "nas-b"} {
 		t.Run(old, func(t *testing.T) {
 			t.Parallel()
-			a, b := protectedPair(t, r, old)
+			a, b := protectedPair(t, lab.PreviousRelease(), old)
 			for _, round := range []string{"first", "second"} {
 				lab.StandIn(a, b, "echo "+round+" | tee photos/new photos/raw/new")
 				failBack(t, a, round)
@@ -74,20 +68,12 @@ func upgradeDuringFailover(t *testing.T, r lab.Release) {
 	t.Helper()
 	a, b := protectedPair(t, r, "nas-a", "nas-b")
 	lab.StandIn(a, b, "echo first | tee photos/new photos/raw/new")
-	a.Upgrade()
-	b.Upgrade()
+	lab.UpgradeTogether(a, b)
 	a.Eventually(lab.Patience, "the stand-in is back", func() bool { return a.Pings(b) == nil })
 	failBack(t, a, "first")
 
 	lab.StandIn(a, b, "echo second | tee photos/new photos/raw/new")
-	for _, n := range []*lab.Appliance{a, b} {
-		n.Kill(syscall.SIGKILL)
-		n.StartRelease(r)
-	}
-	a.Eventually(lab.Patience, "the stand-in is back", func() bool { return a.Pings(b) == nil })
 	failBack(t, a, "second")
-	a.Upgrade()
-	a.Must("sync")
 }
 
 //test:full
@@ -107,8 +93,7 @@ func TestUpgrade_FailsBackAReversedReplica(t *testing.T) {
 		b.Must("replica", "promote", "photos@nas-a", "--as", "photos", "--yes")
 		b.Must("replica", "reverse", "photos@nas-a", "--every", "3600")
 		b.InPool("echo work >photos/new")
-		a.Upgrade()
-		b.Upgrade()
+		lab.UpgradeTogether(a, b)
 		b.Eventually(lab.Patience, "the source is back", func() bool { return b.Pings(a) == nil })
 		b.Must("handover", "--all", "--to", a.Name)
 		a.Must("failback", "--all", "--from", b.Name, "--yes")

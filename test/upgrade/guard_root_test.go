@@ -6,16 +6,13 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
-	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/chores"
 	"btrmesh/test/support/lab"
 )
-
-// The release in these tests is the last whose guard only counts files.
 
 const (
 	officeFiles   = 600
@@ -33,7 +30,7 @@ type office struct {
 	files          []string
 }
 
-// newOffice starts the named appliances with the release.
+// newOffice starts the named appliances with the previous release.
 func newOffice(t *testing.T, old ...string) office {
 	t.Helper()
 	l := lab.New(t, "nas-a", "nas-b")
@@ -41,7 +38,7 @@ func newOffice(t *testing.T, old ...string) office {
 	o.files = o.fill(o.path, officeFiles)
 	for _, a := range l.Nodes {
 		if slices.Contains(old, a.Name) {
-			a.StartRelease(lab.Release6018cfc7)
+			a.StartRelease(lab.PreviousRelease())
 		} else {
 			a.Start()
 		}
@@ -153,91 +150,37 @@ func (o office) paste(warning control.Cause, text string) {
 	}
 }
 
-func (o office) wantHealth() {
+// undoAttack follows the hints of the source, and expects the files with the digest good.
+func (o office) undoAttack(good btrfstest.Tree) {
 	o.t.Helper()
+	o.paste(awaitCause(o.source, "the target's alarm", isRaisedBy(o.target)), "--before-alarm")
+	lab.WantDigest(o.t, "the rollback", o.path, good)
+	o.source.Must("sync")
+	o.paste(awaitCause(o.source, "the alarm after the rollback", isMassChange), "acknowledge")
 	o.source.Must("sync")
 	lab.WantShares("safe", o.source, o.target)
 	lab.WantSame(o.t, o.path, o.target.Newest(o.source.Name, "office"))
 }
 
 //test:full
-func TestGuard_SourceRemembersRoutineForOlderTarget(t *testing.T) {
+func TestGuard_FindsAttackWithPreviousReleaseOnEitherSide(t *testing.T) {
 	t.Parallel()
-	o := newOffice(t, "nas-b")
-	o.doChore()
-	awaitAlarms(o.target, 1)
-	awaitCause(o.source, "the target's alarm", isRaisedBy(o.target))
-	if stdout, stderr, exit := o.source.Run("status", "--check"); exit == 0 || strings.Contains(stdout+stderr, "ransomware") {
-		t.Errorf("want a neutral warning, got exit %d:\n%s%s", exit, stdout, stderr)
-	}
-	o.source.Must("acknowledge", "office", "--routine", "--yes")
-	o.source.Must("status", "--check")
-
-	// The target repeats its alarm each time, and its owner never answers.
-	for round := 2; round <= model.MaxAlarms-1; round++ {
-		o.doChore()
-		awaitAlarms(o.target, round)
-		o.source.Must("sync")
-		o.source.Must("status", "--check")
-	}
-	o.target.Must("acknowledge", "--yes")
-	o.source.Eventually(2*lab.Patience, "the notice ends", func() bool {
-		return !strings.Contains(o.source.Must("status", "--json"), "guard.accepted")
-	})
-	o.doChore()
-	awaitAlarms(o.target, 1)
-	awaitCause(o.source, "the notice about the target's alarm", func(c control.Cause) bool { return c.Code == "guard.accepted" })
-	if status := o.source.Must("status", "--check", "--json"); strings.Contains(status, "guard.mass_change") {
-		t.Errorf("the routine change raises a warning: %s", status)
+	for _, old := range []string{"nas-a", "nas-b"} {
+		t.Run(old, func(t *testing.T) {
+			t.Parallel()
+			o := newOffice(t, old)
+			good := lab.DigestOf(t, o.path)
+			o.attack()
+			awaitCause(o.target, accusation, isAccusation)
+			o.undoAttack(good)
+		})
 	}
 }
 
 //test:full
-func TestGuard_SourceFindsAttackThatOlderTargetMisses(t *testing.T) {
+func TestUpgrade_KeepsRoutineAndEvidence(t *testing.T) {
 	t.Parallel()
-	o := newOffice(t, "nas-b")
-	o.doChore()
-	awaitAlarms(o.target, 1)
-	good := lab.DigestOf(t, o.path)
-	o.attack()
-	both := awaitCause(o.source, accusation, func(c control.Cause) bool { return isAccusation(c) && isRaisedBy(o.target)(c) })
-	if strings.Contains(both.Text+strings.Join(both.Hints, " "), "inbox") {
-		t.Errorf("the accusation points to the folder of the chore: %s %q", both.Text, both.Hints)
-	}
-	if got := countPins(o.target, hasAlarm); got != 1 {
-		t.Fatalf("the target has %d alarms, want only that of the chore", got)
-	}
-
-	o.target.Must("acknowledge", "--yes")
-	o.source.Must("sync")
-	warning := awaitCause(o.source, "the end of only the target's alarm", func(c control.Cause) bool {
-		return isAccusation(c) && !isRaisedBy(o.target)(c)
-	})
-	o.paste(warning, "--before-alarm")
-	lab.WantDigest(t, "the rollback", o.path, good)
-	o.source.Must("sync")
-	o.paste(awaitCause(o.source, "the alarm after the rollback", isMassChange), "acknowledge")
-	o.wantHealth()
-}
-
-//test:full
-func TestGuard_TargetFindsAttackThatOlderSourceMisses(t *testing.T) {
-	t.Parallel()
-	o := newOffice(t, "nas-a")
-	good := lab.DigestOf(t, o.path)
-	o.attack()
-	awaitCause(o.target, accusation, isAccusation)
-	o.paste(awaitCause(o.source, "the target's alarm", isMassChange), "--before-alarm")
-	lab.WantDigest(t, "the rollback", o.path, good)
-	o.source.Must("sync")
-	o.paste(awaitCause(o.source, "the alarm after the rollback", isMassChange), "acknowledge")
-	o.wantHealth()
-}
-
-//test:full
-func TestDowngrade_KeepsRoutineAndEvidence(t *testing.T) {
-	t.Parallel()
-	o := newOffice(t)
+	o := newOffice(t, "nas-a", "nas-b")
 	both := []*lab.Appliance{o.source, o.target}
 	o.doChore()
 	for _, a := range both {
@@ -260,17 +203,12 @@ func TestDowngrade_KeepsRoutineAndEvidence(t *testing.T) {
 	isGuard := func(p control.Pin) bool { return p.Kind == control.PinGuard }
 	for _, a := range both {
 		pins := countPins(a, isGuard)
-		a.Kill(syscall.SIGTERM)
-		a.StartRelease(lab.Release6018cfc7)
+		a.Upgrade()
 		awaitAlarms(a, 1)
 		if got := countPins(a, isGuard); got != pins {
-			t.Errorf("the release lists %d of the guard's %d pins on %s", got, pins, a.Name)
+			t.Errorf("the upgrade kept %d of the guard's %d pins on %s", got, pins, a.Name)
 		}
 	}
 	o.source.Eventually(lab.Patience, "the target is back", func() bool { return o.source.Pings(o.target) == nil })
-	o.paste(awaitCause(o.source, "the alarm", isRaisedBy(o.target)), "--before-alarm")
-	lab.WantDigest(t, "the rollback", o.path, good)
-	o.source.Must("sync")
-	o.paste(awaitCause(o.source, "the alarm after the rollback", isMassChange), "acknowledge")
-	o.wantHealth()
+	o.undoAttack(good)
 }

@@ -12,13 +12,9 @@ import (
 // The share is idle, so the two holders have different snapshots of one state. Only the source can tell that.
 //
 //test:full
-func TestDrain_CompletesBetweenOlderHolders(t *testing.T) {
+func TestDrain_CompletesBetweenHoldersOfPreviousRelease(t *testing.T) {
 	t.Parallel()
-	lab.ForReleasesSince(t, lab.Release07e4518, drainOlderHolder)
-}
-
-func drainOlderHolder(t *testing.T, old lab.Release) {
-	t.Helper()
+	old := lab.PreviousRelease()
 	l := lab.New(t, "nas-a", "nas-b", "nas-c")
 	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
 	a.Start()

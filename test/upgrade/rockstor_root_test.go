@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"path/filepath"
-	"regexp"
 	"syscall"
 	"testing"
 
@@ -21,17 +20,6 @@ func installRockstor(a *lab.Appliance, r lab.Release) {
 	a.Install(distro.Rockstor)
 	programs := filepath.Dir(r.Binary(a.T))
 	a.System.Bind(programs, programs)
-}
-
-// undoRockstorNames runs the manual's script for going back to an earlier release.
-func undoRockstorNames(a *lab.Appliance) {
-	a.T.Helper()
-	page := lab.ReadText(a.T, "../../docs/reference/compatibility.md")
-	script := regexp.MustCompile(`(?s)sudo bash <<'END'\n(.*?)END\n`).FindStringSubmatch(page)
-	if script == nil {
-		a.T.Fatal("the manual has no such script")
-	}
-	lab.MustRun(a.T, "chroot", a.System.Path("/"), "bash", "-c", script[1])
 }
 
 //test:full
@@ -54,23 +42,13 @@ func TestUpgrade_RepairsNamesOnRockstor(t *testing.T) {
 		t.Fatal("Rockstor starts in spite of the replica")
 	}
 
-	for _, a := range l.Nodes {
-		a.Upgrade()
-	}
+	lab.UpgradeTogether(source, target)
 	target.Eventually(lab.Patience, "Rockstor starts", func() bool { return target.System.Restart() == nil })
 	l.WaitUntilOnline()
 	lab.WantIncrement(t, source, target, task, share)
 	if got := lab.ReadText(t, released+"/version"); got != name+" first" {
 		t.Errorf("%s has the version %q", released, got)
 	}
-
-	for _, a := range l.Nodes {
-		a.Kill(syscall.SIGTERM)
-		undoRockstorNames(a)
-		a.StartRelease(beforeRockstorNames)
-	}
-	l.WaitUntilOnline()
-	lab.WantIncrement(t, source, target, task, share)
 }
 
 //test:full
@@ -124,9 +102,7 @@ func upgradeOnRockstor(t *testing.T, old lab.Release) {
 	source.Must("task", "run", task, "--wait")
 	target.InPool("ls -d .btrmesh/replicas/nas-a/Family%20Photos/*/btrmesh-v1-data-*")
 
-	for _, a := range l.Nodes {
-		a.Upgrade()
-	}
+	lab.UpgradeTogether(source, target)
 	l.WaitUntilOnline()
 	target.Must("replica", "restore", name+"@nas-a", "--as", "restored")
 	target.WantInPool("restored/version", name+" first")
@@ -134,11 +110,4 @@ func upgradeOnRockstor(t *testing.T, old lab.Release) {
 	if err := target.System.Restart(); err != nil {
 		t.Errorf("Rockstor does not start: %v", err)
 	}
-
-	for _, a := range l.Nodes {
-		a.Kill(syscall.SIGTERM)
-		a.StartRelease(old)
-	}
-	l.WaitUntilOnline()
-	lab.WantIncrement(t, source, target, task, share)
 }

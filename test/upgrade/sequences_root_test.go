@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"flag"
 	"slices"
 	"strings"
 	"testing"
@@ -12,18 +11,14 @@ import (
 	"btrmesh/test/support/testtier"
 )
 
-var currentRelease = flag.String("sequences.current", "", "let this `release` play the current code in TestSequences")
-
-// TestSequences runs the same commands on a release and on the current code, and compares their results.
+// TestSequences runs the same commands on the previous release and on the current code, and compares their results. A script
+// with an upgrade tests stored data, and also begins on the releases before that.
 //
 //test:full
 //test:split
 func TestSequences(t *testing.T) {
 	t.Parallel()
 	current := lab.Program(t)
-	if *currentRelease != "" {
-		current = lab.ReleasesSince(t, *currentRelease)[0].Binary(t)
-	}
 	testtier.Split(t, lab.ReadScripts(t, "sequences/*"), func(t *testing.T, s lab.Script) {
 		t.Helper()
 		t.Parallel()
@@ -35,10 +30,13 @@ func compareReleases(t *testing.T, s lab.Script, current string) {
 	t.Helper()
 	upgrades := slices.ContainsFunc(s.Steps, func(step lab.ScriptStep) bool { return step.Verb == "upgrade" })
 	var got map[int]lab.Facts
-	if !upgrades {
+	releases := []lab.Release{lab.PreviousRelease()}
+	if upgrades {
+		releases = lab.NewestUnlessLong(lab.ReleasesSince(t, s.Since))
+	} else {
 		got = playSequence(t, "current", s, lab.Release{}, current, current)
 	}
-	for _, r := range lab.NewestUnlessLong(lab.ReleasesSince(t, s.Since)) {
+	for _, r := range releases {
 		old := r.Binary(t)
 		want := playSequence(t, r.Commit, s, r, old, old)
 		if upgrades {

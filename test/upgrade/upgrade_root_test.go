@@ -12,27 +12,22 @@ import (
 //test:full
 func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 	t.Parallel()
-	for _, r := range lab.Releases() {
-		t.Run(r.Commit, func(t *testing.T) {
-			t.Parallel()
-			l := lab.New(t, "old", "new")
-			old, current := l.Nodes[0], l.Nodes[1]
-			old.StartRelease(r)
-			current.Start()
-			lab.Pair(old, current)
-			old.Must("pool", "allow", "tank", current.Name)
+	l := lab.New(t, "old", "new")
+	old, current := l.Nodes[0], l.Nodes[1]
+	old.StartRelease(lab.PreviousRelease())
+	current.Start()
+	lab.Pair(old, current)
+	old.Must("pool", "allow", "tank", current.Name)
 
-			for _, direction := range []struct{ source, target *lab.Appliance }{{old, current}, {current, old}} {
-				source, target := direction.source, direction.target
-				task, share := "photos-"+target.Name, source.Share("photos")
-				lab.Mutate(t, share, 1, 200)
-				source.Must("task", "add", "photos", "--to", target.Name, "--pool", "tank", "--every", "3600")
-				source.Must("task", "run", task, "--wait")
-				lab.WantEqual(source, target, task, "photos")
-				lab.WantIncrement(t, source, target, task, share)
-				lab.Outcomes(source, target, task, "photos@"+source.Name)
-			}
-		})
+	for _, direction := range []struct{ source, target *lab.Appliance }{{old, current}, {current, old}} {
+		source, target := direction.source, direction.target
+		task, share := "photos-"+target.Name, source.Share("photos")
+		lab.Mutate(t, share, 1, 200)
+		source.Must("task", "add", "photos", "--to", target.Name, "--pool", "tank", "--every", "3600")
+		source.Must("task", "run", task, "--wait")
+		lab.WantEqual(source, target, task, "photos")
+		lab.WantIncrement(t, source, target, task, share)
+		lab.Outcomes(source, target, task, "photos@"+source.Name)
 	}
 }
 
@@ -59,7 +54,11 @@ func TestUpgrade_ResumesInterruptedRun(t *testing.T) {
 					source.Must("task", "add", "photos", "--to", "target", "--pool", "tank", "--every", "3600",
 						"--bwlimit", "16M")
 					target.WaitForCheckpoint()
-					l.Nodes[first].Upgrade()
+					if r == lab.PreviousRelease() {
+						l.Nodes[first].Upgrade()
+					} else {
+						lab.UpgradeTogether(l.Nodes[first], l.Nodes[1-first])
+					}
 
 					var run control.Run
 					source.Eventually(4*lab.Patience, "a run succeeds after the upgrade", func() bool {

@@ -233,15 +233,8 @@ func TestIgnorePaths_StoredPatternsKeepTheirMeaning(t *testing.T) {
 	a.ignore("*.iso", "!"+link+"/keep.iso", "!"+filepath.Dir(tank)+"/*/data/big.iso", link+"/cache")
 	a.InPool("mv data files")
 	a.Must("sync")
-	bound := a.Must("export")
-	a.Kill(syscall.SIGTERM)
-	a.StartRelease(beforeBindings)
 	a.makeFiles("files/newer", "files/other.iso")
 	a.wantStored("data", "big.iso", "docker/x", "keep.iso", "named/x", "new", "newer")
-	a.Upgrade()
-	if got := a.Must("export"); got != bound {
-		t.Errorf("the earlier release changed\n%s\nto\n%s", bound, got)
-	}
 }
 
 // ignoreManyInParts gives photos 16 parts and a list of 500 patterns, of which the last matches a file in each.
@@ -286,44 +279,4 @@ func TestIgnore_ListOf500Patterns(t *testing.T) {
 	if policies := lab.Items[control.Policy](spare.Appliance, "policy", "list"); len(policies[0].Filter().Patterns.List()) != 500 {
 		t.Errorf("the recovered policy ignores %s", policies[0].Filter())
 	}
-}
-
-//test:full
-func TestIgnore_EarlierReleaseLosesNothingToALongList(t *testing.T) {
-	t.Parallel()
-	l := lab.New(t, "nas-a", "spare")
-	l.Nodes[0].Start()
-	a := withVault(l.Nodes[0])
-	a.makeFiles("photos/kept", "photos/big.iso")
-	patterns := []string{"*.iso"}
-	for i := range 499 {
-		patterns = append(patterns, fmt.Sprintf(".config/application-%d/Cache", i))
-	}
-	a.ignore(patterns...)
-	a.Must("sync")
-	first := a.newest()
-	for range 2 { // until only the vault has the first snapshot
-		a.InPool("echo old > photos/kept")
-		a.Must("sync")
-	}
-	a.Kill(syscall.SIGTERM)
-
-	spare := l.Nodes[1]
-	spare.StartRelease(beforeBindings)
-	copied := filepath.Join(t.TempDir(), "vault")
-	lab.MustRun(t, "cp", "-a", a.vault, copied)
-	spare.Must("recover", "--from", copied, "--key-file", a.keyFile, "--yes")
-	spare.WantInPool("photos/kept", "old")
-
-	a.StartRelease(beforeBindings)
-	a.makeFiles("photos/new")
-	a.wantStored("photos", "big.iso", "kept", "new")
-	a.Must("status", "--check")
-	a.InPool("echo new | tee photos/kept photos/big.iso")
-	a.Must("sync")
-	a.wantSays(a.output("rollback", "photos", "--to", first, "--yes"), "only a later release can read")
-	a.WantInPool("photos/big.iso", "new")
-	a.WantInPool("photos/kept", "old")
-	a.Upgrade()
-	a.wantStored("photos", "kept", "new")
 }

@@ -196,9 +196,9 @@ func TestIgnore_RecoveryPrefersTheWholeCopy(t *testing.T) {
 //test:full
 func TestIgnore_FilteredRecoveryKeepsTheLastWholeCopy(t *testing.T) {
 	t.Parallel()
-	starts := map[string]func(*lab.Appliance){"current": (*lab.Appliance).Start}
-	for _, r := range lab.ReleasesSince(t, "09c29e16") {
-		starts[r.Commit] = func(b *lab.Appliance) { b.StartRelease(r) }
+	starts := map[string]func(*lab.Appliance){
+		"current":  (*lab.Appliance).Start,
+		"previous": func(b *lab.Appliance) { b.StartRelease(lab.PreviousRelease()) },
 	}
 	for name, start := range starts {
 		t.Run(name, func(t *testing.T) {
@@ -237,39 +237,6 @@ func TestIgnore_LocalSnapshotsOfADeletedShareStay(t *testing.T) {
 	a.InPool("btrfs subvolume delete photos/raw photos")
 	a.Refuses(problem.ExitUsage, "only copy", "task", "disable", "photos-box", "--release", "--yes")
 	a.Must("task", "restore", "photos-box", "--as", "photos")
-	a.WantInPool("photos/big.iso", "old")
-}
-
-//test:full
-func TestIgnore_EarlierReleaseTakesNoFilteredSnapshotForWhole(t *testing.T) {
-	t.Parallel()
-	l := lab.New(t, "nas-a", "spare")
-	a := startIgnoring(t, l.Nodes[0])
-	a.protect("--keep-source", "2")
-	first := a.age()
-	a.Must("service", "off") // so that the download stays in the pool
-	a.Must("rollback", "photos", "--to", first, "--yes")
-	a.Kill(syscall.SIGTERM)
-
-	spare := l.Nodes[1]
-	spare.StartRelease(lab.Release{Commit: "09c29e16"})
-	copied := filepath.Join(t.TempDir(), "vault")
-	lab.MustRun(t, "cp", "-a", a.vault, copied)
-	if out, _, exit := spare.Run("recover", "--from", copied, "--key-file", a.keyFile, "--yes"); exit == 0 {
-		t.Errorf("the recovery succeeded: %s", out)
-	}
-	spare.InPool("test ! -e photos")
-
-	a.StartRelease(lab.Release{Commit: "09c29e16"})
-	a.wantSays(a.output("rollback", "photos", "--to", first, "--allow-missing", "--yes"), "damaged")
-	a.WantInPool("photos/big.iso", "old")
-	a.Must("service", "on")
-	a.Must("sync")
-	a.Must("restore", "photos@nas-a:vault/box/big.iso", "--at", "latest", "--to", a.Pool.Path()+"/back")
-	a.WantInPool("back", "old")
-
-	a.Upgrade()
-	a.Must("rollback", "photos", "--to", first, "--yes")
 	a.WantInPool("photos/big.iso", "old")
 }
 

@@ -191,20 +191,6 @@ func TestSSH_WebForm(t *testing.T) {
 	wantMentions(t, findings, "lacks fsync")
 }
 
-//test:full
-func TestSSH_SurvivesADowngrade(t *testing.T) {
-	t.Parallel()
-	l := lab.New(t, "nas-a")
-	a, server := l.Nodes[0], l.StartSSHServer(t.TempDir())
-	a.Start()
-	a.Must("vault", "add", "box", sftptest.Location(server.Address, "vault"), "--host-key", server.Fingerprint, "--ssh-key", server.KeyFile)
-	a.Kill(syscall.SIGTERM)
-	a.StartRelease(lab.ReleasesSince(t, "09c29e16")[0])
-	wantMentions(t, a.Must("vault", "list", "--json"), "its version is 2")
-	a.Upgrade()
-	a.Must("vault", "check", "box")
-}
-
 //test:long
 func TestSSH_StatusNoticesALostSnapshot(t *testing.T) {
 	t.Parallel()

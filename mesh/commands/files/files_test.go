@@ -95,25 +95,24 @@ func TestRemoteStore_SplitsLongScope(t *testing.T) {
 			scope = append(scope, filetree.Spot{Path: all[n]})
 		}
 	}
-	for isOlderRelease, want := range map[bool][]string{false: selected[1:901], true: all[1:901]} {
-		store := remoteStore{exchange: func(_ context.Context, encoded []byte, read func(io.Reader) error) error {
-			req, err := decode[request](encoded)
-			if err != nil || len(encoded) > wire.MaxFileData {
-				t.Fatalf("request of %d bytes: %v", len(encoded), err)
-			}
-			var records []record
-			for _, name := range all {
-				if req.Search.Range.Contains(name) && (isOlderRelease || req.Search.InScope(name)) {
-					e := filetree.Entry{Path: name, Metadata: filetree.Metadata{Mode: syscall.S_IFREG}}
-					records = append(records, record{Match: &browse.Match{Snapshot: btrfs.UUID{1}, Entry: e}})
-				}
-			}
-			return read(bytes.NewReader(responseOf(t, records[:min(len(records), req.Search.Limit)]...)))
-		}}
-		q := browse.SearchQuery{Snapshots: []btrfs.UUID{{1}}, Range: filetree.Range{Dir: ".", After: all[0]}, Limit: 900, Only: scope}
-		got, err := store.Search(t.Context(), q)
-		if err != nil || !slices.EqualFunc(got, want, func(m browse.Match, name string) bool { return m.Entry.Path == name }) {
-			t.Errorf("older release %t: got %d other matches, %v", isOlderRelease, len(got), err)
+	want := selected[1:901]
+	store := remoteStore{exchange: func(_ context.Context, encoded []byte, read func(io.Reader) error) error {
+		req, err := decode[request](encoded)
+		if err != nil || len(encoded) > wire.MaxFileData {
+			t.Fatalf("request of %d bytes: %v", len(encoded), err)
 		}
+		var records []record
+		for _, name := range all {
+			if req.Search.Range.Contains(name) && req.Search.InScope(name) {
+				e := filetree.Entry{Path: name, Metadata: filetree.Metadata{Mode: syscall.S_IFREG}}
+				records = append(records, record{Match: &browse.Match{Snapshot: btrfs.UUID{1}, Entry: e}})
+			}
+		}
+		return read(bytes.NewReader(responseOf(t, records[:min(len(records), req.Search.Limit)]...)))
+	}}
+	q := browse.SearchQuery{Snapshots: []btrfs.UUID{{1}}, Range: filetree.Range{Dir: ".", After: all[0]}, Limit: 900, Only: scope}
+	got, err := store.Search(t.Context(), q)
+	if err != nil || !slices.EqualFunc(got, want, func(m browse.Match, name string) bool { return m.Entry.Path == name }) {
+		t.Errorf("got %d other matches, %v", len(got), err)
 	}
 }

@@ -246,7 +246,7 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 // planInherited adds the shares with replicas that no task continues. It returns known with the tasks for those.
 func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []state.Task) ([]state.Task, error) {
 	inferPolicies(p.finder.Shelves)
-	for _, s := range p.groupByShare(known) {
+	for _, s := range p.groupByShare() {
 		known = svc.planTasks(s, known)
 		for _, at := range s.surplus {
 			p.note(restore.Notice{Kind: restore.SecondReplica, Share: s.name, Last: svc.lastCopyIn(at, s)})

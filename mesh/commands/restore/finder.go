@@ -36,8 +36,6 @@ type Finder struct {
 	// IsOnHolder means that the other places of the share are not searched.
 	IsOnHolder     bool
 	hasAskedRelays bool
-	// Wanted is a snapshot name to ask for where snapshots cannot be listed.
-	Wanted string
 	// unreadable holds the source snapshots in which this command found damage, by local UUID.
 	unreadable map[btrfs.UUID]bool
 

@@ -169,13 +169,6 @@ func TestAdviser_ForMove(t *testing.T) {
 			func(p *pair) { p.SetRole(nasA, shares.HandedOver, "docs", "photos", "photos/raw") },
 			[]string{"on nas-b: failover docs photos --from nas-a", "to undo it: task takeback docs-task"},
 		},
-		"handed to an earlier release": {
-			func(p *pair) {
-				p.SetRole(nasA, shares.HandedOver, "docs")
-				p.Copy(nasA, "docs").ListsParts = false
-			},
-			[]string{"on nas-b: replica promote docs@nas-a", "to undo it: task takeback docs-task"},
-		},
 		"handing back": {
 			func(p *pair) {
 				p.FailOver("docs")

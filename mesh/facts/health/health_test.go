@@ -198,22 +198,20 @@ func TestAssess(t *testing.T) {
 			m.want(1)
 			m.a.Goals[0].Shortage = "vault usb was removed"
 		}, "too_few_copies"},
-		"copy of a daily task":            {func(m *mesh) { m.addDailyCopy(task.Active) }, "safe"},
-		"copy of a disabled daily task":   {func(m *mesh) { m.addDailyCopy(task.Disabled) }, "offline"},
-		"promoted, task disabled":         {func(m *mesh) { m.promoteWithTask(task.Disabled) }, ""},
-		"promoted, task runs":             {func(m *mesh) { m.promoteWithTask(task.Active) }, "pending"},
-		"legacy promotion, task disabled": {func(m *mesh) { m.promoteWithTask(task.Disabled); m.copy.Promotion.Subvolume = btrfs.UUID{} }, ""},
-		"share deleted":                   {func(m *mesh) { m.task.Drift = inventory.Deleted }, "deleted!"},
-		"share displaced":                 {func(m *mesh) { m.task.Drift = inventory.Displaced }, "displaced"},
-		"source damaged":                  {func(m *mesh) { m.copy.SourceDamaged = true }, "source_damaged!"},
-		"legacy source":                   {func(m *mesh) { m.task.Share.Subvolume = btrfs.UUID{} }, "safe"},
-		"source lost its task":            {func(m *mesh) { m.a.Tasks = nil; m.age(time.Hour) }, "late!"},
-		"source removed":                  {func(m *mesh) { m.a = inventory.Member{} }, "orphaned"},
-		"orphan with two copies":          {func(m *mesh) { m.a = inventory.Member{}; m.copyToC(nasA) }, ""},
-		"orphan recovered":                {func(m *mesh) { m.a = inventory.Member{}; promote(m.copyToC(nasB)) }, "no_copy!"},
-		"promoted after handover":         {func(m *mesh) { m.task.Phase = task.HandedOver; promote(m.copy) }, "no_copy!"},
-		"promoted twice":                  {func(m *mesh) { m.task.Phase = task.Retired; promote(m.copyToC(nasA)); promote(m.copy) }, "split! split!"},
-		"written after failover":          {func(m *mesh) { m.task.Phase, m.task.Drift = task.Retired, inventory.Diverged }, "diverged"},
+		"copy of a daily task":          {func(m *mesh) { m.addDailyCopy(task.Active) }, "safe"},
+		"copy of a disabled daily task": {func(m *mesh) { m.addDailyCopy(task.Disabled) }, "offline"},
+		"promoted, task disabled":       {func(m *mesh) { m.promoteWithTask(task.Disabled) }, ""},
+		"promoted, task runs":           {func(m *mesh) { m.promoteWithTask(task.Active) }, "pending"},
+		"share deleted":                 {func(m *mesh) { m.task.Drift = inventory.Deleted }, "deleted!"},
+		"share displaced":               {func(m *mesh) { m.task.Drift = inventory.Displaced }, "displaced"},
+		"source damaged":                {func(m *mesh) { m.copy.SourceDamaged = true }, "source_damaged!"},
+		"source lost its task":          {func(m *mesh) { m.a.Tasks = nil; m.age(time.Hour) }, "late!"},
+		"source removed":                {func(m *mesh) { m.a = inventory.Member{} }, "orphaned"},
+		"orphan with two copies":        {func(m *mesh) { m.a = inventory.Member{}; m.copyToC(nasA) }, ""},
+		"orphan recovered":              {func(m *mesh) { m.a = inventory.Member{}; promote(m.copyToC(nasB)) }, "no_copy!"},
+		"promoted after handover":       {func(m *mesh) { m.task.Phase = task.HandedOver; promote(m.copy) }, "no_copy!"},
+		"promoted twice":                {func(m *mesh) { m.task.Phase = task.Retired; promote(m.copyToC(nasA)); promote(m.copy) }, "split! split!"},
+		"written after failover":        {func(m *mesh) { m.task.Phase, m.task.Drift = task.Retired, inventory.Diverged }, "diverged"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -242,7 +240,6 @@ func TestNeedsRun(t *testing.T) {
 		want   bool
 	}{
 		"healthy":            {func(*mesh) {}, false},
-		"legacy target":      {func(m *mesh) { m.copy.Snapshot = btrfs.UUID{} }, false},
 		"replica deleted":    {func(m *mesh) { m.b.Copies = nil }, true},
 		"newest deleted":     {func(m *mesh) { m.copy.Snapshot = btrfs.UUID{7} }, true},
 		"rolled back":        {func(m *mesh) { m.task.Drift = inventory.RolledBack }, true},

@@ -16,13 +16,11 @@ func TestCopy_Settles(t *testing.T) {
 		copy Copy
 		want bool
 	}{
-		"acknowledged":           {Copy{Guard: guard, Acknowledged: model.Point{Share: share, Sequence: 5}}, true},
-		"acknowledged earlier":   {Copy{Guard: guard, Acknowledged: model.Point{Share: share, Sequence: 4}}, false},
-		"another subvolume":      {Copy{Guard: guard, Acknowledged: model.Point{Share: btrfs.UUID{2}, Sequence: 5}}, false},
-		"only received":          {Copy{Guard: guard, Share: share, Sequence: 5, ObservedAt: later}, false},
-		"not yet reported":       {Copy{Share: share, Sequence: 5}, false},
-		"earlier release":        {Copy{Share: share, Sequence: 5, ObservedAt: later}, true},
-		"earlier release, alarm": {Copy{Share: share, Sequence: 5, ObservedAt: later, MassChange: MassChange{Snapshot: "s"}}, false},
+		"acknowledged":         {Copy{Guard: guard, Acknowledged: model.Point{Share: share, Sequence: 5}}, true},
+		"acknowledged earlier": {Copy{Guard: guard, Acknowledged: model.Point{Share: share, Sequence: 4}}, false},
+		"another subvolume":    {Copy{Guard: guard, Acknowledged: model.Point{Share: btrfs.UUID{2}, Sequence: 5}}, false},
+		"only received":        {Copy{Guard: guard, Share: share, Sequence: 5, ObservedAt: later}, false},
+		"not yet reported":     {Copy{Share: share, Sequence: 5}, false},
 	} {
 		alarm := model.Alarm{SeenAt: model.Point{Share: share, Sequence: 5}}
 		if got := c.copy.settles(alarm, Task{Share: ShareID{Subvolume: share}}); got != c.want {

@@ -20,26 +20,24 @@ func TestSourceSetting(t *testing.T) {
 	off := setting{Off: true}
 	rotating := setting{Threshold: 30, Rotating: true}
 	for name, c := range map[string]struct {
-		places           []setting
-		online, wantLeft bool
-		want             setting
+		places []setting
+		want   setting
 	}{
-		"no place":              {want: setting{Threshold: 30}},
-		"off":                   {places: []setting{off}, want: off},
-		"off in one place":      {places: []setting{off, rotating}, want: rotating},
-		"lowest threshold":      {places: []setting{{Threshold: 80}, {Threshold: 50}, rotating}, want: setting{Threshold: 50}},
-		"earlier release":       {places: []setting{{}}, online: true, want: rotating, wantLeft: true},
-		"earlier release, away": {places: []setting{{}}, want: rotating},
-		"mixed releases":        {places: []setting{{}, off}, online: true, want: off},
+		"no place":         {want: setting{Threshold: 30}},
+		"off":              {places: []setting{off}, want: off},
+		"off in one place": {places: []setting{off, rotating}, want: rotating},
+		"lowest threshold": {places: []setting{{Threshold: 80}, {Threshold: 50}, rotating}, want: setting{Threshold: 50}},
+		"not reported":     {places: []setting{{}}, want: setting{Threshold: 30}},
+		"one not reported": {places: []setting{{}, off}, want: off},
 	} {
 		share := inventory.ShareID{Subvolume: btrfs.UUID{1}}
-		m := inventory.Member{Online: c.online}
+		var m inventory.Member
 		for i, s := range c.places {
 			m.Tasks = append(m.Tasks, inventory.Task{Share: share, TargetPool: fmt.Sprint(i)})
 			m.Copies = append(m.Copies, inventory.Copy{PoolName: fmt.Sprint(i), Guard: s})
 		}
-		if got, left := sourceSetting(inventory.Of(m), certs.ID{}, share.Subvolume); got != c.want || left != c.wantLeft {
-			t.Errorf("%s: got %+v, %t, want %+v, %t", name, got, left, c.want, c.wantLeft)
+		if got := sourceSetting(inventory.Of(m), certs.ID{}, share.Subvolume); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
 }

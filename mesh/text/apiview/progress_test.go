@@ -7,22 +7,20 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-func TestIncomingProgress_AddsUpOnlyForEarlierReleases(t *testing.T) {
-	sending := func(source string, done, total int64, place *control.PlaceProgress) control.MeshTask {
-		run := &control.Run{Record: control.Record{AppliedBytes: done, EstimateBytes: total}, BytesPerSecond: new(10.0)}
-		return control.MeshTask{Appliance: source, Task: control.Task{Target: "nas-b", TargetPool: "tank", Progress: run, PlaceProgress: place}}
+func TestIncomingProgress_HasOneEntryForEachPlace(t *testing.T) {
+	sending := func(source string, place *control.PlaceProgress) control.MeshTask {
+		return control.MeshTask{Appliance: source, Task: control.Task{Target: "nas-b", TargetPool: "tank", PlaceProgress: place}}
 	}
 	reported := &control.PlaceProgress{Progress: control.Progress{Running: 2, Waiting: 3, DoneBytes: 100, TotalBytes: 900}}
-	outdated := sending("silent", 1, 2, nil)
+	outdated := sending("silent", reported)
 	outdated.AsOf = time.Now()
 	got := IncomingProgress("nas-b", []control.MeshTask{
-		sending("new", 1, 2, reported), sending("new", 1, 2, nil), sending("old", 5, 0, nil), sending("old", 30, 40, nil), outdated,
+		sending("nas-a", nil), sending("nas-a", reported), sending("nas-a", reported), sending("nas-c", reported), outdated,
 	})
-	added := control.Progress{FirstCopy: true, Running: 2, Unmeasured: 1, DoneBytes: 35, TotalBytes: 45, BytesPerSecond: 20}
-	if len(got) != 2 || got[0].Progress != reported.Progress || got[1].Progress != added {
+	if len(got) != 2 || got[0].Progress != reported.Progress || got[1].Progress != reported.Progress {
 		t.Fatalf("got %+v", got)
 	}
-	if sum := TotalProgress(got); sum.DoneBytes != 135 || sum.TotalBytes != 945 {
+	if sum := TotalProgress(got); sum.DoneBytes != 200 || sum.TotalBytes != 1800 {
 		t.Errorf("the total is %+v", sum)
 	}
 	if sum := TotalProgress([]control.PlaceProgress{{Paused: true, Progress: control.Progress{Waiting: 1}}}); sum != nil {

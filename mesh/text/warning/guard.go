@@ -197,9 +197,7 @@ func (svc *Service) alarmConditions(inv *inventory.Inventory, at alarmPlace, ala
 		}
 		c := newerWorkCondition(inv, at, subject, a)
 		c.Scope = svc.alarmScope(inv, c.Code, at.source, at.share)
-		if at.acknowledgeNewer != "" {
-			c.Scope.CommonHints = at.withDisk(at.newerWorkHints())
-		}
+		c.Scope.CommonHints = at.withDisk(at.newerWorkHints())
 		list = append(list, c)
 	}
 	return list

@@ -15,8 +15,8 @@ import (
 // ProgramVariable names the environment variable with the path of a program to test instead of the working tree.
 const ProgramVariable = "BTRMESH_TEST_PROGRAM"
 
-// Releases are the earlier versions that replicate with this one, oldest first.
-var Releases = []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"}
+// Releases are the versions whose data this one opens, oldest first. Only the last one replicates with it.
+var Releases = []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7", "e39943f6"}
 
 // SourceRoot returns the top directory of the source tree that contains the working directory.
 var SourceRoot = sync.OnceValues(func() (string, error) {
@@ -72,7 +72,7 @@ func BuildRelease(ctx context.Context, commit string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	releases := filepath.Join(cache, "btrmesh-releases") // shared with .ci/apidiff
+	releases := filepath.Join(cache, "btrmesh-releases")
 	dir := filepath.Join(releases, "bin", commit)
 	complete := filepath.Join(dir, "complete")
 	if _, err := os.Stat(complete); err == nil {

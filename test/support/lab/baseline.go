@@ -8,7 +8,7 @@ import (
 // maxCostRatio is how many times as much CPU time as the previous release the working tree may use.
 const maxCostRatio = 1.2
 
-// PreviousRelease returns the newest release, which is the baseline of benchmarks.
+// PreviousRelease returns the newest release, which is the baseline of benchmarks, and the only one that can be a member.
 func PreviousRelease() Release {
 	all := Releases()
 	return all[len(all)-1]

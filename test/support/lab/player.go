@@ -112,9 +112,7 @@ func (p *Player) operate(a *Appliance, step ScriptStep) {
 	case "start":
 		a.Start()
 	case "upgrade":
-		a.Kill(syscall.SIGTERM)
-		a.Binary = p.Upgraded
-		a.Start()
+		p.upgrade(a, strings.Fields(step.Text))
 	case "groups":
 		a.Kill(syscall.SIGTERM)
 		a.StartWithGroups()
@@ -231,4 +229,19 @@ func (j *shellJob) mustSucceed() string {
 
 func (j *shellJob) String() string {
 	return fmt.Sprintf("%s: %s\n%s%s", j.cmd.Args[len(j.cmd.Args)-1], j.cmd.ProcessState, &j.stdout, &j.stderr)
+}
+
+// upgrade restarts some appliances with p.Upgraded. It stops all of them first.
+func (p *Player) upgrade(first *Appliance, others []string) {
+	all := []*Appliance{first}
+	for _, name := range others {
+		all = append(all, p.Host(name))
+	}
+	for _, a := range all {
+		a.Kill(syscall.SIGTERM)
+	}
+	for _, a := range all {
+		a.Binary = p.Upgraded
+		a.Start()
+	}
 }

@@ -9,7 +9,7 @@ import (
 	"btrmesh/test/support/testtier"
 )
 
-// Release is an earlier version that replicates with this one.
+// Release is an earlier version, whose data this one opens.
 type Release struct{ Commit string }
 
 // The releases, for tests that need a particular one.
@@ -79,4 +79,15 @@ func (a *Appliance) Upgrade() {
 	a.Kill(syscall.SIGTERM)
 	a.Binary = Program(a.T)
 	a.Start()
+}
+
+// UpgradeTogether upgrades appliances so that none of them meets another with a different version.
+func UpgradeTogether(all ...*Appliance) {
+	for _, a := range all {
+		a.Kill(syscall.SIGTERM)
+	}
+	for _, a := range all {
+		a.Binary = Program(a.T)
+		a.Start()
+	}
 }

@@ -11,7 +11,7 @@ import (
 // Script is a sequence of steps on real appliances. testdata/scripts/README.md describes its format.
 type Script struct {
 	Name  string
-	Since string // the oldest release that has its commands
+	Since string // the oldest release that has its commands; only for a script with an upgrade
 	Steps []ScriptStep
 }
 
