@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 // moveDelay lets a browser load the page that announces a new address before the old one closes.
@@ -68,63 +69,57 @@ func (s *sessions) countOthers(own *session) (count int64) {
 	return count
 }
 
-func (s *Server) logOutOthers(*http.Request) (*form, error) {
-	return &form{Title: "Log out all other browsers", Button: "Log out others", submit: func(ctx context.Context) (outcome, error) {
+func (s *Server) logOutOthers(*http.Request) (*form.Form, error) {
+	return &form.Form{Title: "Log out all other browsers", Button: "Log out others", Submit: func(ctx context.Context) (form.Outcome, error) {
 		own := sessionOf(ctx)
 		err := s.sessions.end(func(one *session) bool { return one != own })
-		return done("Logged out all other browsers."), err
+		return form.Done("Logged out all other browsers."), err
 	}}, nil
 }
 
-// loginInput tells a password manager what a field is for.
-type loginInput struct {
-	Autocomplete string
-	User         string // as in the login form; only one field of a form has it
-}
-
-func (s *Server) changePassword(*http.Request) (*form, error) {
+func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 	stored, err := s.stored()
 	if err != nil {
 		return nil, err
 	}
 	var req control.SetWebPassword
 	var current string
-	wanted := &field{
-		Name: "new-password", Label: "New password", Kind: secretField, Login: &loginInput{"new-password", s.API.Name()},
-		Help: "At least " + strconv.Itoa(minPasswordLength) + " characters.", read: into(&req.Password, verbatim), codes: []string{problem.CodeUsage},
+	wanted := &form.Field{
+		Name: "new-password", Label: "New password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "new-password", User: s.API.Name()},
+		Help: "At least " + strconv.Itoa(minPasswordLength) + " characters.", Read: form.Into(&req.Password, form.Verbatim), Codes: []string{problem.CodeUsage},
 	}
-	repeated := &field{Name: "repeated-password", Label: "Repeat the new password", Kind: secretField, Login: &loginInput{Autocomplete: "new-password"}}
-	repeated.read = func(_, text string) error {
+	repeated := &form.Field{Name: "repeated-password", Label: "Repeat the new password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "new-password"}}
+	repeated.Read = func(_, text string) error {
 		if text != req.Password {
 			return problem.Usage("the passwords differ.")
 		}
 		return nil
 	}
-	f := &form{
-		Title: "Set a password", Button: "Save password", Fields: []*field{wanted, repeated},
+	f := &form.Form{
+		Title: "Set a password", Button: "Save password", Fields: []*form.Field{wanted, repeated},
 		Intro: []string{"This logs out every browser, including this one. You then log in with the new password."},
 	}
 	if stored.Password.Hash != nil {
 		f.Title = "Change the password"
-		f.Fields = slices.Insert(f.Fields, 0, &field{
-			Name: "current-password", Label: "Current password", Kind: secretField, Login: &loginInput{Autocomplete: "current-password"},
-			read: into(&current, verbatim),
-			Help: "If you forgot it, root can set a new one with: btrmesh web password", codes: []string{problem.CodeNeedsRoot},
+		f.Fields = slices.Insert(f.Fields, 0, &form.Field{
+			Name: "current-password", Label: "Current password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "current-password"},
+			Read: form.Into(&current, form.Verbatim),
+			Help: "If you forgot it, root can set a new one with: btrmesh web password", Codes: []string{problem.CodeNeedsRoot},
 		})
 	}
-	f.submit = func(ctx context.Context) (outcome, error) {
+	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		if stored.Password.Hash != nil {
 			if err := s.sessions.checkPassword(current, stored.Password); err != nil {
-				return outcome{}, problem.Errorf(problem.CodeNeedsRoot, "%s", problem.AsError(err).Msg)
+				return form.Outcome{}, problem.Errorf(problem.CodeNeedsRoot, "%s", problem.AsError(err).Msg)
 			}
 		}
 		_, err := s.SetPassword(ctx, req)
-		return outcome{next: "/login"}, err
+		return form.Outcome{Next: "/login"}, err
 	}
 	return f, nil
 }
 
-func (s *Server) changeListen(r *http.Request) (*form, error) {
+func (s *Server) changeListen(r *http.Request) (*form.Form, error) {
 	access, err := s.accessState(r.Context())
 	if err != nil {
 		return nil, err
@@ -133,17 +128,17 @@ func (s *Server) changeListen(r *http.Request) (*form, error) {
 	if net.ParseIP(host).IsUnspecified() {
 		host = anyHost
 	}
-	hosts := []option{{loopbackHost, "This appliance only"}, {anyHost, "Every network of this appliance"}}
+	hosts := []form.Option{{Value: loopbackHost, Label: "This appliance only"}, {Value: anyHost, Label: "Every network of this appliance"}}
 	for _, own := range []string{host, hostName(s.API.Address())} {
-		if own != "" && !slices.ContainsFunc(hosts, func(o option) bool { return o.Value == own }) {
-			hosts = append(hosts, option{own, "Only the address " + own})
+		if own != "" && !slices.ContainsFunc(hosts, func(o form.Option) bool { return o.Value == own }) {
+			hosts = append(hosts, form.Option{Value: own, Label: "Only the address " + own})
 		}
 	}
-	fields := []*field{{
-		Name: "host", Label: "Reachable from", Kind: selectField, Options: append(hosts, option{off, "Nowhere: turn the web UI off"}),
-		Value: host, read: into(&host, required), Help: "On a network, the web UI needs a password and uses HTTPS.",
+	fields := []*form.Field{{
+		Name: "host", Label: "Reachable from", Kind: form.SelectField, Options: append(hosts, form.Option{Value: off, Label: "Nowhere: turn the web UI off"}),
+		Value: host, Read: form.Into(&host, form.Required), Help: "On a network, the web UI needs a password and uses HTTPS.",
 	}, {
-		Name: "port", Label: "Port", Value: port, Default: defaultPort, read: into(&port, parsePort),
+		Name: "port", Label: "Port", Value: port, Default: defaultPort, Read: form.Into(&port, parsePort),
 	}}
 	address := func() string {
 		if host == off {
@@ -152,17 +147,17 @@ func (s *Server) changeListen(r *http.Request) (*form, error) {
 		return net.JoinHostPort(host, port)
 	}
 	before := net.JoinHostPort(host, port)
-	return &form{
+	return &form.Form{
 		Title: "Change the address of the web UI", Button: "Change address", Fields: fields,
-		warn: func(context.Context) ([]string, error) {
+		Warn: func(context.Context) ([]string, error) {
 			if address() == before {
 				return nil, nil
 			}
 			return s.listenWarnings(address(), access)
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			if address() == before {
-				return done("Nothing changed."), nil
+				return form.Done("Nothing changed."), nil
 			}
 			return s.moveSoon(ctx, address())
 		},
@@ -170,7 +165,7 @@ func (s *Server) changeListen(r *http.Request) (*form, error) {
 }
 
 func parsePort(_, text string) (string, error) {
-	text, _ = trimmed("", text)
+	text, _ = form.Trimmed("", text)
 	if n, err := strconv.ParseUint(text, 10, 16); err != nil || n == 0 {
 		return "", problem.Usage("give a number from 1 to 65535.")
 	}
@@ -196,22 +191,22 @@ func (s *Server) listenWarnings(address string, now shownAccess) ([]string, erro
 }
 
 // moveSoon changes the address in the background, because that ends all requests.
-func (s *Server) moveSoon(ctx context.Context, address string) (outcome, error) {
+func (s *Server) moveSoon(ctx context.Context, address string) (form.Outcome, error) {
 	if address != off {
 		s.nextURL.Store(new(s.urlOf(address)))
 	}
-	move := func(ctx context.Context, _ *job) (outcome, error) {
+	move := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		defer s.nextURL.Store(nil)
 		select {
 		case <-time.After(moveDelay):
 		case <-ctx.Done():
-			return outcome{}, context.Cause(ctx)
+			return form.Outcome{}, context.Cause(ctx)
 		}
 		access, err := s.SetListen(ctx, control.SetWebListen{Listen: address})
-		return done("The address of the web UI is now %s", cmp.Or(access.URL, off)), err
+		return form.Done("The address of the web UI is now %s", cmp.Or(access.URL, off)), err
 	}
 	withoutWaiting, cancel := context.WithCancel(ctx)
 	cancel()
 	_, err := s.jobs.runAs(withoutWaiting, &job{Title: "Changing the address of the web UI"}, move)
-	return outcome{next: "/access"}, err
+	return form.Outcome{Next: "/access"}, err
 }

@@ -3,16 +3,17 @@ package web
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"net/http"
 
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 // actions maps the values of the parameter "do" to the functions that build their forms. Building
 // a form changes nothing.
-var actions = map[string]func(*Server, *http.Request) (*form, error){
+var actions = map[string]func(*Server, *http.Request) (*form.Form, error){
 	"service":    (*Server).setService,
 	"dismiss":    (*Server).dismissNotice,
 	"test-alert": (*Server).sendTestAlert,
@@ -168,58 +169,48 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	if v.path == setupPath {
 		s.inSetup(built)
 	}
-	joinGroups(r.Form, built.Fields)
-	sessionOf(r.Context()).restoreSecrets(r.Form, built.Fields)
-	applyAnswers(r.Form, built.Fields)
-	f := &formState{form: built, Action: actionURL(r, built), Back: v.url(r)}
-	f.narrow(r)
+	form.JoinGroups(r.Form, built.Fields)
+	sessionOf(r.Context()).secrets.Restore(r.Form, built.Fields)
+	form.ApplyAnswers(r.Form, built.Fields)
+	f := &form.State{Form: built, Action: form.ActionURL(r, built), Back: v.url(r)}
+	f.Narrow(r)
 	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
-	invalid := f.parse(r.Form, r.Method == http.MethodPost)
+	invalid := f.Parse(r.Form, r.Method == http.MethodPost)
 	ctx := withOrigin(r.Context(), r, built)
 	if submitted && invalid != nil {
 		status = http.StatusBadRequest
 	} else if submitted {
 		s.jobs.closeSuccesses()
-		result, err := f.run(ctx, r.PostFormValue("confirmed"))
+		result, err := f.Run(ctx, r.PostFormValue("confirmed"))
 		s.Log.Info("web UI action", "do", action, "path", r.URL.Path, "login", sessionOf(ctx).name, "err", err)
 		if err == nil {
 			if err := s.recordEndOfSetup(ctx); err != nil {
 				s.Log.Warn("end of the set-up not recorded", "err", err)
 			}
 			sessionOf(ctx).outcome.Store(&result)
-			s.redirect(w, r, cmp.Or(result.next, f.Back))
+			s.redirect(w, r, cmp.Or(result.Next, f.Back))
 			return
 		}
-		if !errors.Is(err, errUnconfirmed) {
+		if !errors.Is(err, form.ErrUnconfirmed) {
 			status = problem.AsError(err).Status()
 		}
 	}
 	if submitted {
-		sessionOf(ctx).keepSecrets(built.Fields)
+		sessionOf(ctx).secrets.Keep(built.Fields)
 	}
-	f.loadPreview(ctx, invalid)
+	f.LoadPreview(ctx, invalid)
 	s.write(w, r, "form", status, page{Tab: v.tab, Data: f})
-}
-
-// actionURL returns the URL that a form posts to. It keeps the parameters that select the action
-// and its subject.
-func actionURL(r *http.Request, f *form) string {
-	query := maps.Clone(r.Form)
-	query.Del("preview")
-	query.Del("confirmed")
-	query.Del(previewedParam)
-	for _, one := range f.Fields {
-		if !one.Advanced || f.explain == nil || one.Kind == checkboxField { // otherwise a link has chosen it
-			query.Del(one.Name)
-		}
-	}
-	if f.explain != nil {
-		query.Del(sharesParam)
-		query.Del(offeredParam)
-	}
-	return withQuery(r.URL.EscapedPath(), query)
 }
 
 // param returns a parameter from the path, the form or the query.
 func param(r *http.Request, name string) string { return cmp.Or(r.PathValue(name), r.FormValue(name)) }
+
+func factLines(facts []control.Fact) (list []string) {
+	for _, f := range facts {
+		list = append(list, f.Name+": "+f.Text)
+	}
+	return list
+}
+
+var dryRun = control.Dry{DryRun: true}

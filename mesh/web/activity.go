@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 const (
@@ -110,7 +111,7 @@ func (l locale) incomingWork(self string, replicas []control.Replica, operations
 	for _, o := range operations {
 		if o.EndedAt.IsZero() {
 			work = append(work, activeWork{
-				Tone: busy, Text: capital(o.Kind) + ": " + l.subjectName(o),
+				Tone: busy, Text: say.Capital(o.Kind) + ": " + l.subjectName(o),
 				Note: l.Amount(o.DoneBytes) + " so far", Progress: &control.Run{},
 			})
 		}

@@ -11,68 +11,69 @@ import (
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/web/form"
 )
 
-func (s *Server) addChannel(*http.Request) (*form, error) {
+func (s *Server) addChannel(*http.Request) (*form.Form, error) {
 	req := new(control.AddAlertChannel)
-	kind := &field{Name: "kind", Label: "Service", Kind: selectField, read: into(&req.Kind, required)}
+	kind := &form.Field{Name: "kind", Label: "Service", Kind: form.SelectField, Read: form.Into(&req.Kind, form.Required)}
 	for _, name := range alert.Kinds() {
 		if name != "mail" {
-			kind.Options = append(kind.Options, option{name, cmp.Or(channelKinds[name], name)})
+			kind.Options = append(kind.Options, form.Option{Value: name, Label: cmp.Or(channelKinds[name], name)})
 		}
 	}
-	url := &field{
-		Name: "url", Label: "URL", Kind: secretField, read: into(&req.URL, required),
+	url := &form.Field{
+		Name: "url", Label: "URL", Kind: form.SecretField, Read: form.Into(&req.URL, form.Required),
 		Help: "For ntfy, install its app, subscribe to a topic that nobody can guess, and give https://ntfy.sh/TOPIC. " +
 			"For the others, paste the URL that the service gives you. The URL is never shown again.",
 	}
 	return s.channelForm("Add an alert channel", req, kind, url), nil
 }
 
-func (s *Server) addMailChannel(*http.Request) (*form, error) {
+func (s *Server) addMailChannel(*http.Request) (*form.Form, error) {
 	req := &control.AddAlertChannel{Kind: "mail"}
 	server := func(_, text string) (string, error) {
 		if alert.HasPassword(text) {
 			return "", problem.Usage("give the password in its own field.")
 		}
-		return required("", text)
+		return form.Required("", text)
 	}
-	serverField := &field{Name: "server", Label: "Mail server", Help: "Such as smtp://USER@mail.example.org:587", read: into(&req.Server, server)}
-	serverField.conceal = alert.HasPassword
+	serverField := &form.Field{Name: "server", Label: "Mail server", Help: "Such as smtp://USER@mail.example.org:587", Read: form.Into(&req.Server, server)}
+	serverField.Conceal = alert.HasPassword
 	return s.channelForm("Add a mail channel", req,
-		&field{Name: "recipients", Label: "Recipients", Help: "Separate several addresses with commas.", read: into(&req.To, required)},
+		&form.Field{Name: "recipients", Label: "Recipients", Help: "Separate several addresses with commas.", Read: form.Into(&req.To, form.Required)},
 		serverField,
-		&field{Name: "password", Label: "Password", Kind: secretField, Help: "It is never shown again.", read: into(&req.Password, verbatim)},
-		&field{Name: "sender", Label: "Sender", Advanced: true, Help: "By default, the first recipient.", read: into(&req.From, trimmed)},
+		&form.Field{Name: "password", Label: "Password", Kind: form.SecretField, Help: "It is never shown again.", Read: form.Into(&req.Password, form.Verbatim)},
+		&form.Field{Name: "sender", Label: "Sender", Advanced: true, Help: "By default, the first recipient.", Read: form.Into(&req.From, form.Trimmed)},
 	), nil
 }
 
-func (s *Server) channelForm(title string, req *control.AddAlertChannel, fields ...*field) *form {
-	name := &field{Name: "name", Label: "Name", Advanced: true, Help: "By default, the service and a number.", read: into(&req.Name, trimmed)}
-	return &form{
+func (s *Server) channelForm(title string, req *control.AddAlertChannel, fields ...*form.Field) *form.Form {
+	name := &form.Field{Name: "name", Label: "Name", Advanced: true, Help: "By default, the service and a number.", Read: form.Into(&req.Name, form.Trimmed)}
+	return &form.Form{
 		Title: title, Button: "Add channel", Fields: append(fields, reportField(&req.Report, ""), name),
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			if req.Report == control.ReportOff { // the default of the form must not end the reports of an existing channel
 				req.Report = ""
 			}
 			change, err := s.API.AddAlertChannel(ctx, *req)
 			if change.Unchanged {
-				return done("The channel %s already has these settings", change.Channel.Name), err
+				return form.Done("The channel %s already has these settings", change.Channel.Name), err
 			}
-			return done("Added the channel %s. Send a test alert to try it", change.Channel.Name), err
+			return form.Done("Added the channel %s. Send a test alert to try it", change.Channel.Name), err
 		},
 	}
 }
 
-func (s *Server) removeChannel(r *http.Request) (*form, error) {
+func (s *Server) removeChannel(r *http.Request) (*form.Form, error) {
 	req := control.RemoveAlertChannel{Name: param(r, "channel")}
-	f := button("Remove channel", s.API.RemoveAlertChannel, req)
+	f := form.OneButton("Remove channel", s.API.RemoveAlertChannel, req)
 	f.Intro = []string{req.Name + " will receive no more alerts. To add it again, you need its URL or password."}
 	f.Danger = true
 	return f, nil
 }
 
-func (s *Server) snooze(r *http.Request) (*form, error) {
+func (s *Server) snooze(r *http.Request) (*form.Form, error) {
 	appliances, shares, err := s.snoozeSubjects(r.Context())
 	if err != nil {
 		return nil, err
@@ -82,40 +83,40 @@ func (s *Server) snooze(r *http.Request) (*form, error) {
 		length, err := input.Duration(what, text)
 		return int64(length.Seconds()), err
 	}
-	return &form{
+	return &form.Form{
 		Title: "Snooze alerts", Button: "Snooze",
 		Intro: []string{"The status does not change. Problems that still last are sent when the snooze ends."},
-		Fields: []*field{
-			{Name: "for", Label: "Duration", Default: "1 day", Help: "For example 2 hours or 1 week.", read: into(&req.Seconds, seconds)},
+		Fields: []*form.Field{
+			{Name: "for", Label: "Duration", Default: "1 day", Help: "For example 2 hours or 1 week.", Read: form.Into(&req.Seconds, seconds)},
 			{
-				Name: "only-appliance", Label: "Only about this appliance", Kind: selectField, Options: appliances,
-				read: into(&req.Appliance, trimmed), codes: []string{problem.CodeApplianceNotFound},
+				Name: "only-appliance", Label: "Only about this appliance", Kind: form.SelectField, Options: appliances,
+				Read: form.Into(&req.Appliance, form.Trimmed), Codes: []string{problem.CodeApplianceNotFound},
 			},
 			{
-				Name: "only-share", Label: "Only about this share", Kind: selectField, Options: shares,
+				Name: "only-share", Label: "Only about this share", Kind: form.SelectField, Options: shares,
 				Help: "Choose an appliance or a share, or neither to snooze all alerts.",
-				read: into(&req.Share, verbatim), codes: []string{problem.CodeShareNotFound},
+				Read: form.Into(&req.Share, form.Verbatim), Codes: []string{problem.CodeShareNotFound},
 			},
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.SnoozeAlerts(ctx, req)
 			if err != nil {
-				return outcome{}, err
+				return form.Outcome{}, err
 			}
-			return done("Snoozed %s", change.Snoozes[0].Subject()), nil
+			return form.Done("Snoozed %s", change.Snoozes[0].Subject()), nil
 		},
 	}, nil
 }
 
 // snoozeSubjects lists the appliances and shares that alerts can be about, each after an empty choice.
-func (s *Server) snoozeSubjects(ctx context.Context) (appliances, shares []option, err error) {
+func (s *Server) snoozeSubjects(ctx context.Context) (appliances, shares []form.Option, err error) {
 	st, err := s.API.Status(ctx, control.StatusRequest{})
 	if err != nil {
 		return nil, nil, err
 	}
-	appliances = []option{{"", "Any appliance"}}
+	appliances = []form.Option{{Value: "", Label: "Any appliance"}}
 	for _, a := range st.Appliances {
-		appliances = append(appliances, option{a.Name, a.Name})
+		appliances = append(appliances, form.Option{Value: a.Name, Label: a.Name})
 	}
 	names := map[string]bool{}
 	for _, p := range st.Protection {
@@ -124,14 +125,14 @@ func (s *Server) snoozeSubjects(ctx context.Context) (appliances, shares []optio
 	for _, t := range st.Send {
 		names[t.Share] = true
 	}
-	shares = []option{{"", "Any share"}}
+	shares = []form.Option{{Value: "", Label: "Any share"}}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		shares = append(shares, option{name, name})
+		shares = append(shares, form.Option{Value: name, Label: name})
 	}
 	return appliances, shares, nil
 }
 
-func (s *Server) endSnooze(r *http.Request) (*form, error) {
+func (s *Server) endSnooze(r *http.Request) (*form.Form, error) {
 	req := control.SnoozeAlerts{Appliance: param(r, "only-appliance"), Share: param(r, "only-share"), End: true}
-	return button("End the snooze", s.API.SnoozeAlerts, req), nil
+	return form.OneButton("End the snooze", s.API.SnoozeAlerts, req), nil
 }

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 const heartbeatKind = "heartbeat"
@@ -62,23 +63,23 @@ func channelTone(c control.AlertChannel) tone {
 	return good
 }
 
-func (s *Server) sendTestAlert(*http.Request) (*form, error) {
+func (s *Server) sendTestAlert(*http.Request) (*form.Form, error) {
 	if s.TestAlerts == nil {
 		return nil, problem.Usage("no alerts are configured.")
 	}
-	return &form{
+	return &form.Form{
 		Title: "Send a test alert", Button: "Send test alert",
 		Intro: []string{"Every channel receives a message, even during a snooze."},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			channels, err := s.TestAlerts(ctx, control.None{})
 			if err == nil {
-				return outcome{Notice: "Sent a test alert by " + strings.Join(channels, ", "), Details: []string{"Check that it arrived."}}, nil
+				return form.Outcome{Notice: "Sent a test alert by " + strings.Join(channels, ", "), Details: []string{"Check that it arrived."}}, nil
 			}
 			alerts, listErr := s.API.Alerts(ctx, control.None{})
 			if listErr == nil && slices.ContainsFunc(alerts.Channels, func(c control.AlertChannel) bool { return c.Problem != "" }) {
-				return outcome{next: "/alerts"}, nil // it shows the result of each channel
+				return form.Outcome{Next: "/alerts"}, nil // it shows the result of each channel
 			}
-			return outcome{}, err
+			return form.Outcome{}, err
 		},
 	}, nil
 }

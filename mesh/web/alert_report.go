@@ -8,17 +8,18 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
-func reportField(to *string, current string) *field {
-	return &field{
-		Name: "report", Label: "Report", Kind: selectField, Value: current, read: into(to, trimmed),
-		Options: []option{{control.ReportOff, "None"}, {control.ReportWeekly, "Weekly, on Monday at 8:00"}, {control.ReportDaily, "Daily, at 8:00"}},
+func reportField(to *string, current string) *form.Field {
+	return &form.Field{
+		Name: "report", Label: "Report", Kind: form.SelectField, Value: current, Read: form.Into(to, form.Trimmed),
+		Options: []form.Option{{Value: control.ReportOff, Label: "None"}, {Value: control.ReportWeekly, Label: "Weekly, on Monday at 8:00"}, {Value: control.ReportDaily, Label: "Daily, at 8:00"}},
 		Help:    "A summary of all places and open problems, sent also when all is well.",
 	}
 }
 
-func (s *Server) setReport(r *http.Request) (*form, error) {
+func (s *Server) setReport(r *http.Request) (*form.Form, error) {
 	req := control.SetAlertReport{Name: param(r, "channel")}
 	alerts, err := s.API.Alerts(r.Context(), control.None{})
 	if err != nil {
@@ -28,24 +29,24 @@ func (s *Server) setReport(r *http.Request) (*form, error) {
 	if i < 0 {
 		return nil, problem.Fail(problem.CodeChannelNotFound)
 	}
-	return &form{
-		Title: "Reports to " + req.Name, Button: "Save", Fields: []*field{reportField(&req.Report, alerts.Channels[i].Report)},
-		submit: func(ctx context.Context) (outcome, error) {
+	return &form.Form{
+		Title: "Reports to " + req.Name, Button: "Save", Fields: []*form.Field{reportField(&req.Report, alerts.Channels[i].Report)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.SetAlertReport(ctx, req)
 			if change.Channel.Report == "" {
-				return done("%s gets no reports", req.Name), err
+				return form.Done("%s gets no reports", req.Name), err
 			}
-			return done("%s gets a %s report", req.Name, change.Channel.Report), err
+			return form.Done("%s gets a %s report", req.Name, change.Channel.Report), err
 		},
 	}, nil
 }
 
-func (s *Server) sendReport(*http.Request) (*form, error) {
-	return &form{
+func (s *Server) sendReport(*http.Request) (*form.Form, error) {
+	return &form.Form{
 		Title: "Send a report", Button: "Send report now", Intro: []string{"Every channel that gets reports receives an extra one."},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			channels, err := s.API.SendAlertReport(ctx, control.None{})
-			return done("Sent a report by %s", strings.Join(channels, ", ")), err
+			return form.Done("Sent a report by %s", strings.Join(channels, ", ")), err
 		},
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/columns"
 )
 
@@ -67,7 +68,7 @@ func (l locale) chartPeriodAt(span control.Range, index int, start time.Time, va
 			p.Label = local.Format("2 Jan")
 		}
 	case control.RangeDay:
-		p.Name = capital(l.When(start))
+		p.Name = say.Capital(l.When(start))
 		if local.Hour()%6 == 0 {
 			p.Label = local.Format("15:04")
 		}

@@ -7,17 +7,18 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
-func (s *Server) convertFolder(*http.Request) (*form, error) {
+func (s *Server) convertFolder(*http.Request) (*form.Form, error) {
 	var req control.ConvertFolder
-	return &form{
+	return &form.Form{
 		Title: "Turn a folder into a share", Button: "Convert",
 		Intro: []string{"The folder keeps its path and its files. Stop the programs that use it first."},
-		Fields: []*field{{
-			Name: "folder", Label: "Folder", Help: "Its full path, such as /tank/music.", read: into(&req.Path, required),
+		Fields: []*form.Field{{
+			Name: "folder", Label: "Folder", Help: "Its full path, such as /tank/music.", Read: form.Into(&req.Path, form.Required),
 		}},
-		preview: func(ctx context.Context) ([]control.Fact, error) {
+		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			would, err := s.API.ConvertFolder(ctx, control.ConvertFolder{Path: req.Path, Dry: dryRun})
 			if err != nil {
 				return nil, err
@@ -28,13 +29,13 @@ func (s *Server) convertFolder(*http.Request) (*form, error) {
 			}
 			return facts, nil
 		},
-		submit: func(ctx context.Context) (outcome, error) {
-			return s.jobs.runAs(ctx, &job{Title: "Converting " + req.Path}, func(ctx context.Context, _ *job) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return s.jobs.runAs(ctx, &job{Title: "Converting " + req.Path}, func(ctx context.Context, _ *job) (form.Outcome, error) {
 				c, err := s.API.ConvertFolder(ctx, req)
 				if err != nil {
-					return outcome{}, err
+					return form.Outcome{}, err
 				}
-				var out outcome
+				var out form.Outcome
 				out.Notice, out.Files = say.Converted(c)
 				if !c.HasTask && !c.Unchanged {
 					out.Hints = []string{shell.Command("sudo btrmesh protect %s", c.Share)}

@@ -10,11 +10,12 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // addDisk copies all shares to a local disk that may be unplugged: to its pool, or else to a new vault on it. If there are
 // such disks already, it joins their policy, so that they take turns.
-func (s *Server) addDisk(r *http.Request) (*form, error) {
+func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 	rotation, err := s.API.DiskRotation(r.Context())
 	if err != nil {
 		return nil, err
@@ -25,21 +26,21 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	req := control.Protect{JoinRotation: true}
-	f := &form{
-		Title: "Add a USB disk", Button: "Add disk", Fields: []*field{choice},
+	f := &form.Form{
+		Title: "Add a USB disk", Button: "Add disk", Fields: []*form.Field{choice},
 		Intro: []string{"All shares are copied to the disk. One with btrfs gets readable copies, and any other an encrypted vault with a recovery sheet."},
 	}
 	settings := editSettings(defaultSettings(false), false)
-	away := &field{
+	away := &form.Field{
 		Name: awayInput, Label: "It may be unplugged for", Value: "14 days", Default: "14 days",
 		Help: "You get a warning after this time, for example 45 days.",
-		read: func(what, text string) error {
+		Read: func(what, text string) error {
 			settings.patch.AwaySeconds = new(int64)
-			return into(settings.patch.AwaySeconds, input.SecondsOrOff)(what, text)
+			return form.Into(settings.patch.AwaySeconds, input.SecondsOrOff)(what, text)
 		},
 	}
 	if rotation.Name == "" {
-		asPresetField(away, presetsOf(usualChoices[awayInput]...), spellDuration, away.Value)
+		form.AsPresetField(away, form.PresetsOf(usualChoices[awayInput]...), spellDuration, away.Value)
 		f.Fields = append(f.Fields, away, settings.historyChoice())
 	} else {
 		f.Intro = append(f.Intro, "It will take turns with "+someNames(s.locale().Targets(rotation.To))+", under the policy "+rotation.Name+".")
@@ -53,19 +54,19 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 		req.Dry = dry
 		return s.API.Protect(ctx, req)
 	}
-	f.preview = func(ctx context.Context) ([]control.Fact, error) {
+	f.DryRun = func(ctx context.Context) ([]control.Fact, error) {
 		added, err := add(ctx, dryRun)
 		return slices.Concat(newVaultFacts(added), say.OtherCopies(added), s.describePolicyChange(added.PolicyChange), say.Uncopied(added)), err
 	}
-	f.submit = func(ctx context.Context) (outcome, error) {
+	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		added, err := add(ctx, control.Dry{})
-		return leadToSheet(outcome{Notice: "Added " + disk + " to the policy " + added.Policy.Name, next: "/places"}, added), err
+		return leadToSheet(form.Outcome{Notice: "Added " + disk + " to the policy " + added.Policy.Name, Next: "/places"}, added), err
 	}
 	return f, nil
 }
 
 // diskField offers pools by name, and other disks by mount point. If only one is unused, it is chosen already.
-func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *string) (*field, error) {
+func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *string) (*form.Field, error) {
 	pools, err := withoutVaults(s.API.LocalPools(ctx))
 	if err != nil {
 		return nil, err
@@ -74,9 +75,9 @@ func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *s
 	pools = slices.DeleteFunc(pools, func(p control.Pool) bool {
 		return hasOnlyItsShares || p.State != control.PoolOpen || slices.Contains(rotation.To, s.API.Name()+":"+p.Name)
 	})
-	f := &field{
-		Name: "pool", Label: "Disk", Kind: selectField, Options: s.poolOptions("Choose…", pools), read: into(disk, required),
-		Help: "If it is missing, mount it below /mnt or /media, and reload this page.", codes: []string{problem.CodePoolNotFound},
+	f := &form.Field{
+		Name: "pool", Label: "Disk", Kind: form.SelectField, Options: s.poolOptions("Choose…", pools), Read: form.Into(disk, form.Required),
+		Help: "If it is missing, mount it below /mnt or /media, and reload this page.", Codes: []string{problem.CodePoolNotFound},
 	}
 	var unused []string
 	for _, d := range s.API.Destinations(ctx) {
@@ -95,8 +96,8 @@ func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *s
 	return f, nil
 }
 
-func diskOption(d control.Destination) option {
-	return option{d.To, d.To + say.Prefixed(", ", d.FileSystem)}
+func diskOption(d control.Destination) form.Option {
+	return form.Option{Value: d.To, Label: d.To + say.Prefixed(", ", d.FileSystem)}
 }
 
 func newVaultFacts(p control.Protected) (facts []control.Fact) {
@@ -109,11 +110,11 @@ func newVaultFacts(p control.Protected) (facts []control.Fact) {
 }
 
 // leadToSheet makes the recovery sheet the next page, if the disk has a vault whose key is not confirmed.
-func leadToSheet(result outcome, p control.Protected) outcome {
+func leadToSheet(result form.Outcome, p control.Protected) form.Outcome {
 	if len(p.Vaults) == 0 {
 		return result
 	}
-	result.next = sheetURL(p.Vaults[0].Vault.Name)
-	result.leadsOn = true
+	result.Next = sheetURL(p.Vaults[0].Vault.Name)
+	result.LeadsOn = true
 	return withWarnings(result, p.Vaults[0].Warnings)
 }

@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 // syncShares copies the latest changes of one share, or of all.
-func (s *Server) syncShares(r *http.Request) (*form, error) {
+func (s *Server) syncShares(r *http.Request) (*form.Form, error) {
 	req := control.SyncShares{To: param(r, "to")}
 	which := "all shares"
 	if share := param(r, "share"); share != "" {
@@ -24,7 +25,7 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 	if req.To != "" {
 		which += " to " + s.locale().Target(req.To)
 	}
-	work := func(ctx context.Context, j *job) (outcome, error) {
+	work := func(ctx context.Context, j *job) (form.Outcome, error) {
 		var last control.Sync
 		err := s.API.Sync(ctx, req, func(progress control.Sync) error {
 			j.bytes.Store(progress.DoneBytes)
@@ -32,12 +33,12 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 			return nil
 		})
 		if err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
 		if last.Error != nil {
-			return outcome{}, last.Error
+			return form.Outcome{}, last.Error
 		}
-		result := outcome{Notice: "Everything was copied", Hints: slices.Concat(last.Warnings, last.Next), IsWarning: len(last.Warnings) > 0}
+		result := form.Outcome{Notice: "Everything was copied", Hints: slices.Concat(last.Warnings, last.Next), IsWarning: len(last.Warnings) > 0}
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
 		if len(last.Disabled) > len(last.Returned) || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"
@@ -49,9 +50,9 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 		}
 		return result, nil
 	}
-	return &form{
+	return &form.Form{
 		Title: "Sync " + which, Button: "Sync now", Intro: []string{"This copies the latest changes of " + which + " now."},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return s.jobs.runAs(ctx, &job{Title: "Syncing " + which}, work)
 		},
 	}, nil

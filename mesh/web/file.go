@@ -11,6 +11,8 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // location is a path in a share or replica.
@@ -65,14 +67,14 @@ func (l location) Parents() (parents []location) {
 }
 
 // snapshotSelector returns a selector for the parameter name. empty labels the choice of no snapshot.
-func (l locale) snapshotSelector(all []fileapi.FileSnapshot, name, label, value, empty string) *field {
-	f := &field{Name: name, Label: label, Kind: selectField, Value: value}
+func (l locale) snapshotSelector(all []fileapi.FileSnapshot, name, label, value, empty string) *form.Field {
+	f := &form.Field{Name: name, Label: label, Kind: form.SelectField, Value: value}
 	if empty != "" {
-		f.Options = []option{{"", empty}}
+		f.Options = []form.Option{{Value: "", Label: empty}}
 	}
 	for i, snap := range all {
 		when := l.whenAmong(len(all), i, func(i int) time.Time { return all[i].TakenAt })
-		f.Options = append(f.Options, option{snap.Snapshot, capital(when)})
+		f.Options = append(f.Options, form.Option{Value: snap.Snapshot, Label: say.Capital(when)})
 	}
 	return f
 }
@@ -121,7 +123,7 @@ func (s *Server) versions(r *http.Request) (any, error) {
 type changesPage struct {
 	Share     subject
 	Files     fileBrowser
-	Selectors []*field
+	Selectors []*form.Field
 }
 
 func (s *Server) changes(r *http.Request) (any, error) {
@@ -154,7 +156,7 @@ func (s *Server) changes(r *http.Request) (any, error) {
 		now = "Newest restore point"
 	}
 	l := s.locale()
-	return changesPage{of, files, []*field{
+	return changesPage{of, files, []*form.Field{
 		l.snapshotSelector(snapshots, "from", "From", diff.From.Snapshot, ""), l.snapshotSelector(snapshots, "to", "To", to, now),
 	}}, nil
 }

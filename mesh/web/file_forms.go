@@ -11,10 +11,11 @@ import (
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // restoreFile restores the parameter "file" from "snapshot". They default to the path and time of the page.
-func (s *Server) restoreFile(r *http.Request) (*form, error) {
+func (s *Server) restoreFile(r *http.Request) (*form.Form, error) {
 	page := locationOf(r)
 	at := page.In(cmp.Or(r.FormValue("file"), page.Path), cmp.Or(r.FormValue("snapshot"), page.At))
 	list, err := s.API.ListFiles(r.Context(), fileapi.ListFiles{Path: at.address(), At: at.At, Limit: 1})
@@ -40,7 +41,7 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	for _, f := range tolerance {
 		f.Advanced = f.Advanced || !isFolder
 	}
-	fields := append([]*field{destination, overwriteField(&req.Overwrite)}, tolerance...)
+	fields := append([]*form.Field{destination, overwriteField(&req.Overwrite)}, tolerance...)
 	var withMoved bool
 	if isFolder && list.LiveDir != "" {
 		fields = append(fields, movedField(&withMoved))
@@ -48,9 +49,9 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	if isFolder && at.At == "" && list.LiveDir != "" {
 		fields = slices.Insert(fields, 0, sinceField(r.URL.Query().Get("since"), &req.Since))
 		// A usage error may now concern either field.
-		destination.codes = slices.DeleteFunc(destination.codes, func(code string) bool { return code == problem.CodeUsage })
+		destination.Codes = slices.DeleteFunc(destination.Codes, func(code string) bool { return code == problem.CodeUsage })
 	}
-	restore := func(ctx context.Context, j *job) (result outcome, err error) {
+	restore := func(ctx context.Context, j *job) (result form.Outcome, err error) {
 		defer s.searches.forget()
 		err = s.API.RestoreFile(ctx, req, func(progress fileapi.FileRestore) error {
 			j.bytes.Store(progress.DoneBytes)
@@ -59,15 +60,15 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 		})
 		return result, err
 	}
-	return &form{
+	return &form.Form{
 		Title: "Restore " + path.Base(name), Button: "Restore", Intro: []string{intro},
 		Fields: fields,
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			req.SkipMoved = !withMoved && !req.Overwrite
 			check := req
 			check.DryRun = true // reports a bad destination in the form, however slow the copies are
 			if err := s.checkRestore(ctx, check); err != nil {
-				return outcome{}, err
+				return form.Outcome{}, err
 			}
 			return s.jobs.run(ctx, "Restoring "+name, restore)
 		},
@@ -94,19 +95,19 @@ func pathsLeft(r fileapi.FileRestore) []string {
 	return []string{"Left " + say.PathsLeft(r)}
 }
 
-func sinceField(value string, to *string) *field {
-	return &field{
+func sinceField(value string, to *string) *form.Field {
+	return &form.Field{
 		Name: "since", Label: "Deleted since", Value: value,
 		Help: "Such as yesterday or 2026-12-22 14:00. Leave it empty for all files that were ever deleted, or to overwrite.",
-		read: func(_, text string) error {
+		Read: func(_, text string) error {
 			*to = strings.TrimSpace(text)
 			return nil
 		},
 	}
 }
 
-func movedField(to *bool) *field {
-	f := checkbox("moved", "Also restore files that were only moved", to)
+func movedField(to *bool) *form.Field {
+	f := form.Checkbox("moved", "Also restore files that were only moved", to)
 	f.Help = "They then exist in both places."
 	f.Advanced = true
 	return f
@@ -120,14 +121,14 @@ func pathsMoved(r fileapi.FileRestore) []string {
 	return []string{say.PathsMoved(r) + ": " + say.SomePaths(say.Moves(r), r.MovedPaths)}
 }
 
-func overwriteField(to *bool) *field {
-	f := checkbox("overwrite", "Overwrite existing files", to)
+func overwriteField(to *bool) *form.Field {
+	f := form.Checkbox("overwrite", "Overwrite existing files", to)
 	f.Help = "Their present state is saved in a restore point first. For 7 days, you can get it back from Versions."
 	return f
 }
 
 // restoreFiles restores each value of the parameter "select", which is SNAPSHOT/PATH, to its original place.
-func (s *Server) restoreFiles(r *http.Request) (*form, error) {
+func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 	var files []location
 	for _, value := range r.Form["select"] {
 		snapshot, file, _ := strings.Cut(value, "/")
@@ -143,7 +144,7 @@ func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 	var overwrite bool
 	var bandwidth fileapi.Bandwidth
 	count := s.locale().Count(int64(len(files)), "item")
-	restore := func(ctx context.Context, j *job) (outcome, error) {
+	restore := func(ctx context.Context, j *job) (form.Outcome, error) {
 		defer s.searches.forget()
 		var reqs []fileapi.RestoreFile
 		for _, file := range files {
@@ -155,14 +156,14 @@ func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 		result, err := s.API.RestoreFiles(ctx, reqs, j.bytes.Store)
 		details := s.locale().describeRestores(result)
 		if err != nil {
-			return outcome{Files: details}, err
+			return form.Outcome{Files: details}, err
 		}
-		return outcome{Notice: "Restored " + s.locale().Number(int64(len(result.Restored))) + " of " + count, Files: details}, nil
+		return form.Outcome{Notice: "Restored " + s.locale().Number(int64(len(result.Restored))) + " of " + count, Files: details}, nil
 	}
-	return &form{
-		Title: "Restore " + count, Button: "Restore", Fields: []*field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
+	return &form.Form{
+		Title: "Restore " + count, Button: "Restore", Fields: []*form.Field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
 		Intro:  append(intro, "Each goes to its original place. Files that exist stay as they are unless you choose to overwrite."),
-		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Restoring "+count, restore) },
+		Submit: func(ctx context.Context) (form.Outcome, error) { return s.jobs.run(ctx, "Restoring "+count, restore) },
 	}, nil
 }
 
@@ -224,8 +225,8 @@ func (s *Server) checkRestore(ctx context.Context, req fileapi.RestoreFile) erro
 	return err
 }
 
-func (l locale) restoredFiles(r fileapi.FileRestore) outcome {
-	result := outcome{Notice: say.FileRestored(r)}
+func (l locale) restoredFiles(r fileapi.FileRestore) form.Outcome {
+	result := form.Outcome{Notice: say.FileRestored(r)}
 	if len(r.Deletions) == 0 {
 		result.Files = r.Missing
 	}
@@ -245,15 +246,15 @@ func (l locale) restoredFiles(r fileapi.FileRestore) outcome {
 
 // destinationField proposes the original place of a file, if its share is live on this appliance, or else a
 // new name in a pool.
-func (s *Server) destinationField(ctx context.Context, list fileapi.FileList, name string, to *string) (*field, error) {
+func (s *Server) destinationField(ctx context.Context, list fileapi.FileList, name string, to *string) (*form.Field, error) {
 	pools, err := withoutVaults(s.API.LocalPools(ctx))
 	var dirs []string
 	for _, p := range pools {
 		dirs = append(dirs, p.Path)
 	}
-	f := &field{
+	f := &form.Field{
 		Name: "destination", Label: "Restore to", Help: "A path below " + strings.Join(dirs, " or ") + ".",
-		codes: []string{problem.CodeFileExists, problem.CodeBadDestination, problem.CodeNeedsRoot, problem.CodeUsage},
+		Codes: []string{problem.CodeFileExists, problem.CodeBadDestination, problem.CodeNeedsRoot, problem.CodeUsage},
 	}
 	if list.LiveDir != "" {
 		f.Value = path.Join(list.LiveDir, list.Path)
@@ -261,7 +262,7 @@ func (s *Server) destinationField(ctx context.Context, list fileapi.FileList, na
 	} else if len(dirs) > 0 {
 		f.Value = path.Join(dirs[0], "restored-"+name)
 	}
-	f.read = func(_, text string) error {
+	f.Read = func(_, text string) error {
 		if text != f.Default { // only a restore without a destination recreates deleted parent directories
 			*to = strings.TrimSpace(text)
 		}

@@ -9,26 +9,27 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
+	"btrmesh/mesh/web/form"
 )
 
-func (s *Server) setGuard(r *http.Request) (*form, error) {
+func (s *Server) setGuard(r *http.Request) (*form.Form, error) {
 	req := control.SetGuard{Replica: param(r, "replica")}
-	return &form{
+	return &form.Form{
 		Title: "Guard of " + s.locale().CopyName(req.Replica), Button: "Save",
-		Fields: []*field{{
-			Name: "guard", Label: "Alarm at", read: into(&req.Guard, required),
+		Fields: []*form.Field{{
+			Name: "guard", Label: "Alarm at", Read: form.Into(&req.Guard, form.Required),
 			Help: "A percentage of the files, rotating for a share that deletes its oldest files all the time, off or default.",
 		}},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.SetGuard(ctx, req)
-			return done("The guard of %s is now %s.", s.locale().CopyName(change.Replica), change.Guard), err
+			return form.Done("The guard of %s is now %s.", s.locale().CopyName(change.Replica), change.Guard), err
 		},
 	}, nil
 }
 
 // acknowledgementOf returns the source and the shares that a link names. The parameter "only" has one share per line.
 func acknowledgementOf(r *http.Request) control.Acknowledge {
-	shares, _ := lines("", param(r, "only")) // it accepts all text
+	shares, _ := form.Lines("", param(r, "only")) // it accepts all text
 	return control.Acknowledge{Shares: shares, From: param(r, "from")}
 }
 
@@ -37,21 +38,21 @@ func (s *Server) acknowledgeOn(holder string, shares []string) string {
 	return shell.Command("on %s: ", holder) + acknowledgeHint(s.API.Name(), shares)
 }
 
-func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
+func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
 	req := acknowledgementOf(r)
-	return &form{
+	return &form.Form{
 		Title: "End the warning on " + s.API.Name() + "?", Button: "End the warning",
 		Intro: []string{"Do this if you made the mass change yourself, or have rolled it back."},
-		explain: func(ctx context.Context) (*consequences, error) {
+		Explain: func(ctx context.Context) (*form.Consequences, error) {
 			would, err := s.API.Acknowledge(ctx, control.Acknowledge{Shares: req.Shares, From: req.From, Dry: dryRun})
 			if err != nil {
 				return nil, err
 			}
 			return s.acknowledgementPlan(would, req.Shares)
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := done("Ended the warning about %s.", s.plain(someNames(sharecount.WithoutParts(ended.Shares, ended.Parts))))
+			result := form.Done("Ended the warning about %s.", s.plain(someNames(sharecount.WithoutParts(ended.Shares, ended.Parts))))
 			result.Details = remainingWarnings(ended)
 			result.Hints = ended.Undecided
 			if len(req.Shares) > 0 { // the overview offers only to end all warnings there
@@ -64,7 +65,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 	}, nil
 }
 
-func (s *Server) acknowledgementPlan(would control.Acknowledged, named []string) (*consequences, error) {
+func (s *Server) acknowledgementPlan(would control.Acknowledged, named []string) (*form.Consequences, error) {
 	shares := would.Shares
 	if len(shares) == 0 {
 		refusal := problem.Usage("there is no such warning that %s can end.", s.API.Name())
@@ -73,11 +74,11 @@ func (s *Server) acknowledgementPlan(would control.Acknowledged, named []string)
 		}
 		return nil, refusal
 	}
-	return &consequences{
+	return &form.Consequences{
 		Changes:  []string{s.endedWarnings(would)},
 		Kept:     append([]string{keptAfterAcknowledgement}, remainingWarnings(would)...),
 		Undo:     "The warning does not return, but you can still roll a share back from its page.",
-		identity: shares,
+		Identity: shares,
 	}, nil
 }
 

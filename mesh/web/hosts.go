@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state"
 )
 
@@ -80,21 +81,21 @@ func (s *Server) listedHosts() []string {
 	return append(s.Settings.hosts(), stored.Hosts...)
 }
 
-func (s *Server) changeHosts(*http.Request) (*form, error) {
+func (s *Server) changeHosts(*http.Request) (*form.Form, error) {
 	stored, err := s.stored()
 	if err != nil {
 		return nil, err
 	}
 	var hosts []string
-	return &form{
+	return &form.Form{
 		Title: "Change the names of the web UI", Button: "Save names",
 		Intro: []string{"IP addresses always work, and so does this appliance's own name in the local network."},
-		Fields: []*field{{
-			Name: "hosts", Label: "Other names", Kind: linesField, Value: strings.Join(stored.Hosts, "\n"), read: into(&hosts, parseHosts),
+		Fields: []*form.Field{{
+			Name: "hosts", Label: "Other names", Kind: form.LinesField, Value: strings.Join(stored.Hosts, "\n"), Read: form.Into(&hosts, parseHosts),
 			Help: "One per line, such as nas.example.org. For a reverse proxy, add its port unless that is 80 or 443.",
 		}},
-		submit: func(context.Context) (outcome, error) {
-			return done("Saved the names."), s.change(func(p *state.Page) { p.Hosts = hosts })
+		Submit: func(context.Context) (form.Outcome, error) {
+			return form.Done("Saved the names."), s.change(func(p *state.Page) { p.Hosts = hosts })
 		},
 	}, nil
 }
@@ -103,7 +104,7 @@ func (s *Server) changeHosts(*http.Request) (*form, error) {
 var hostPattern = regexp.MustCompile(`^(?:https?://)?([a-z0-9_-]+(?:\.[a-z0-9_-]+)*\.?(?::\d{1,5})?)(?:/.*)?$`)
 
 func parseHosts(_, text string) ([]string, error) {
-	words := splitWords(strings.ToLower(text))
+	words := form.SplitWords(strings.ToLower(text))
 	if len(words) > maxHosts {
 		return nil, problem.Usage("give at most %d names.", maxHosts)
 	}

@@ -13,39 +13,40 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 	"btrmesh/mesh/web/remedy"
 	"btrmesh/state/task"
 )
 
 // clutter lists the patterns that can be ticked.
-var clutter = []option{
-	{".recycle", "Samba's recycle bins (.recycle)"},
-	{`\#recycle`, "Synology's recycle bins (#recycle)"},
-	{"$RECYCLE.BIN", "Windows recycle bins ($RECYCLE.BIN)"},
-	{".Trash-*", "Linux wastebaskets (.Trash-*)"},
-	{"@eaDir", "Synology's thumbnails (@eaDir)"},
-	{"Thumbs.db", "Windows thumbnails (Thumbs.db)"},
-	{"node_modules", "JavaScript packages (node_modules)"},
-	{remedy.CachesOption, "Folders that are tagged as caches (CACHEDIR.TAG)"},
+var clutter = []form.Option{
+	{Value: ".recycle", Label: "Samba's recycle bins (.recycle)"},
+	{Value: `\#recycle`, Label: "Synology's recycle bins (#recycle)"},
+	{Value: "$RECYCLE.BIN", Label: "Windows recycle bins ($RECYCLE.BIN)"},
+	{Value: ".Trash-*", Label: "Linux wastebaskets (.Trash-*)"},
+	{Value: "@eaDir", Label: "Synology's thumbnails (@eaDir)"},
+	{Value: "Thumbs.db", Label: "Windows thumbnails (Thumbs.db)"},
+	{Value: "node_modules", Label: "JavaScript packages (node_modules)"},
+	{Value: remedy.CachesOption, Label: "Folders that are tagged as caches (CACHEDIR.TAG)"},
 }
 
 // offerIgnore adds the field for the files that a vault leaves out, and returns it.
-func (e *settingsEditor) offerIgnore() *field {
+func (e *settingsEditor) offerIgnore() *form.Field {
 	rules := e.current.Filter().Patterns.List()
 	if e.current.IgnoreCaches {
 		rules = append(rules, remedy.CachesOption)
 	}
 	// The ticked patterns come first, so that the typed ones can make exceptions.
 	position := func(rule string) int {
-		return slices.IndexFunc(append(slices.Clip(clutter), option{Value: rule}), func(o option) bool { return o.Value == rule })
+		return slices.IndexFunc(append(slices.Clip(clutter), form.Option{Value: rule}), func(o form.Option) bool { return o.Value == rule })
 	}
 	slices.SortStableFunc(rules, func(a, b string) int { return position(a) - position(b) })
-	f := &field{
-		Name: "ignore", Label: setting.Ignore.Label, Help: setting.Ignore.Help, Kind: pickField, Value: strings.Join(rules, "\n"),
-		Group: &pickGroup{Other: "Other patterns, one per line", options: clutter, parseNames: lines},
+	f := &form.Field{
+		Name: "ignore", Label: setting.Ignore.Label, Help: setting.Ignore.Help, Kind: form.PickField, Value: strings.Join(rules, "\n"),
+		Group: &form.PickGroup{Other: "Other patterns, one per line", Offered: clutter, ParseNames: form.Lines},
 	}
-	f.read = func(what, text string) error {
-		if !f.edited {
+	f.Read = func(what, text string) error {
+		if !f.Edited {
 			return nil
 		}
 		if text == off { // as a hint gives it
@@ -76,8 +77,8 @@ type ignoreOwner struct {
 }
 
 // ignoreFiles edits the files that the vault of a task leaves out. The parameter "folder" proposes an absolute path.
-func (s *Server) ignoreFiles(r *http.Request) (*form, error) {
-	return withTask(func(s *Server, ctx context.Context, t control.Task) (*form, error) {
+func (s *Server) ignoreFiles(r *http.Request) (*form.Form, error) {
+	return withTask(func(s *Server, ctx context.Context, t control.Task) (*form.Form, error) {
 		owner, err := s.ignoreOwnerOf(ctx, t)
 		if err != nil {
 			return nil, err
@@ -87,13 +88,13 @@ func (s *Server) ignoreFiles(r *http.Request) (*form, error) {
 			wanted := e.settings()
 			return owner.edit(ctx, task.Patch{Ignore: &wanted.Ignore, IgnoreCaches: &wanted.IgnoreCaches}, dry)
 		}
-		return &form{
-			Title: "Leave files out of " + strings.Replace(t.TargetPool, "/", " ", 1), Button: "Save", Fields: []*field{e.offerIgnore()},
-			Intro:   []string{"This applies to new copies of " + owner.scope + ". Existing restore points keep their files."},
-			preview: func(ctx context.Context) ([]control.Fact, error) { return edit(ctx, dryRun) },
-			submit: func(ctx context.Context) (outcome, error) {
+		return &form.Form{
+			Title: "Leave files out of " + strings.Replace(t.TargetPool, "/", " ", 1), Button: "Save", Fields: []*form.Field{e.offerIgnore()},
+			Intro:  []string{"This applies to new copies of " + owner.scope + ". Existing restore points keep their files."},
+			DryRun: func(ctx context.Context) ([]control.Fact, error) { return edit(ctx, dryRun) },
+			Submit: func(ctx context.Context) (form.Outcome, error) {
 				facts, err := edit(ctx, control.Dry{})
-				return outcome{Notice: "Saved the files to leave out", Details: factLines(facts)}, err
+				return form.Outcome{Notice: "Saved the files to leave out", Details: factLines(facts)}, err
 			},
 		}, nil
 	})(s, r)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state"
 )
 
@@ -24,7 +25,7 @@ type originKey struct{}
 const continuesParam = "continues"
 
 // withOrigin adds to ctx the origin of a job that r may start with the form f.
-func withOrigin(ctx context.Context, r *http.Request, f *form) context.Context {
+func withOrigin(ctx context.Context, r *http.Request, f *form.Form) context.Context {
 	query := maps.Clone(r.Form)
 	query.Del("confirmed")
 	query.Del(continuesParam)

@@ -14,6 +14,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state"
 )
 
@@ -38,7 +39,7 @@ type job struct {
 }
 
 type jobResult struct {
-	outcome
+	form.Outcome
 	Error       *problem.Error
 	Interrupted bool // by a restart
 }
@@ -62,7 +63,7 @@ func (j *job) Tone() tone {
 	case result.Error != nil:
 		return bad
 	default:
-		return result.Tone()
+		return toneOf(&result.Outcome)
 	}
 }
 
@@ -104,16 +105,16 @@ var (
 // cancelledByUser reports whether the user cancelled the job that ctx belongs to.
 func cancelledByUser(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errJobCancelled) }
 
-type jobFunc func(context.Context, *job) (outcome, error)
+type jobFunc func(context.Context, *job) (form.Outcome, error)
 
 // run is runAs for a job that the user may cancel.
-func (js *jobs) run(ctx context.Context, title string, work jobFunc) (outcome, error) {
+func (js *jobs) run(ctx context.Context, title string, work jobFunc) (form.Outcome, error) {
 	return js.runAs(ctx, &job{Title: title, Cancellable: true}, work)
 }
 
 // runAs starts work as the job j. It returns the result if that is ready within jobWait, and otherwise
 // an empty outcome.
-func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error) {
+func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (form.Outcome, error) {
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	j.ID = rand.Text()
 	from := originOf(ctx)
@@ -135,7 +136,7 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error
 			out.Details = append(out.Details, "Warning: "+warning)
 		}
 		out.Hints = append(out.Hints, j.Operation().Next.Commands()...)
-		result := &jobResult{outcome: out}
+		result := &jobResult{Outcome: out}
 		if err != nil {
 			result.Error = problem.AsError(cmp.Or(context.Cause(own), err))
 		}
@@ -143,16 +144,16 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error
 		ended <- err
 	})
 	if err != nil {
-		return outcome{}, err
+		return form.Outcome{}, err
 	}
 	select {
 	case err := <-ended:
 		js.close(j.ID)
-		return j.Result().outcome, err
+		return j.Result().Outcome, err
 	case <-time.After(jobWait):
 	case <-ctx.Done():
 	}
-	return outcome{}, nil
+	return form.Outcome{}, nil
 }
 
 func (js *jobs) start(j *job, work func()) error {
@@ -237,16 +238,16 @@ func (js *jobs) stop() {
 	js.running.Wait()
 }
 
-func (s *Server) cancelJob(r *http.Request) (*form, error) {
-	return &form{Title: "Cancel the job", Button: "Cancel job", submit: func(context.Context) (outcome, error) {
+func (s *Server) cancelJob(r *http.Request) (*form.Form, error) {
+	return &form.Form{Title: "Cancel the job", Button: "Cancel job", Submit: func(context.Context) (form.Outcome, error) {
 		s.jobs.cancel(param(r, "job"))
-		return outcome{}, nil
+		return form.Outcome{}, nil
 	}}, nil
 }
 
-func (s *Server) closeJob(r *http.Request) (*form, error) {
-	return &form{Title: "Close the result", Button: "Close", submit: func(context.Context) (outcome, error) {
+func (s *Server) closeJob(r *http.Request) (*form.Form, error) {
+	return &form.Form{Title: "Close the result", Button: "Close", Submit: func(context.Context) (form.Outcome, error) {
 		s.jobs.close(param(r, "job"))
-		return outcome{}, nil
+		return form.Outcome{}, nil
 	}}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"btrmesh/mesh/web/form"
 	"btrmesh/state"
 )
 
@@ -49,10 +50,10 @@ func TestJobs_InterruptedJobIsOfferedAgain(t *testing.T) {
 		if err := request.ParseForm(); err != nil {
 			t.Fatal(err)
 		}
-		ctx := withOrigin(t.Context(), request, &form{Fields: []*field{{Name: "password", Kind: secretField, Value: "secret"}}})
-		if _, err := js.run(ctx, "Restoring", func(ctx context.Context, _ *job) (outcome, error) {
+		ctx := withOrigin(t.Context(), request, &form.Form{Fields: []*form.Field{{Name: "password", Kind: form.SecretField, Value: "secret"}}})
+		if _, err := js.run(ctx, "Restoring", func(ctx context.Context, _ *job) (form.Outcome, error) {
 			<-ctx.Done()
-			return outcome{}, ctx.Err()
+			return form.Outcome{}, ctx.Err()
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -65,8 +66,8 @@ func TestJobs_InterruptedJobIsOfferedAgain(t *testing.T) {
 			left int
 		}{{"/?do=restore&as=other", 1}, {js.list()[0].RepeatURL(), 0}} {
 			request = httptest.NewRequest(http.MethodGet, next.url, nil)
-			quick := func(context.Context, *job) (outcome, error) { return outcome{}, nil }
-			if _, err := js.run(withOrigin(t.Context(), request, &form{}), "Restoring", quick); err != nil {
+			quick := func(context.Context, *job) (form.Outcome, error) { return form.Outcome{}, nil }
+			if _, err := js.run(withOrigin(t.Context(), request, &form.Form{}), "Restoring", quick); err != nil {
 				t.Fatal(err)
 			}
 			if listed, stored := len(js.list()), len(newJobs(t, store).list()); listed != next.left || stored != next.left {
@@ -81,9 +82,9 @@ func TestJobs_InterruptedRollbackIsNotOfferedAgain(t *testing.T) {
 		store := newStore(t)
 		js := newJobs(t, store)
 		ctx := context.WithValue(t.Context(), originKey{}, jobOrigin{form: "/?do=rollback"})
-		if _, err := js.runAs(ctx, &job{Title: "Rolling back", Resumes: true}, func(ctx context.Context, _ *job) (outcome, error) {
+		if _, err := js.runAs(ctx, &job{Title: "Rolling back", Resumes: true}, func(ctx context.Context, _ *job) (form.Outcome, error) {
 			<-ctx.Done()
-			return outcome{}, ctx.Err()
+			return form.Outcome{}, ctx.Err()
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +99,7 @@ func TestJobs_InterruptedRollbackIsNotOfferedAgain(t *testing.T) {
 func TestJobs_QuickResultGoesToForm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		js := newJobs(t, newStore(t))
-		_, err := js.run(t.Context(), "", func(context.Context, *job) (outcome, error) { return outcome{}, io.EOF })
+		_, err := js.run(t.Context(), "", func(context.Context, *job) (form.Outcome, error) { return form.Outcome{}, io.EOF })
 		if !errors.Is(err, io.EOF) || len(js.list()) > 0 {
 			t.Errorf("got %v and %d jobs, want the error and no job", err, len(js.list()))
 		}
@@ -114,13 +115,13 @@ func TestJobs_SlowJobOutlivesRequest(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			js := newJobs(t, newStore(t))
 			request, leave := context.WithCancel(t.Context())
-			_, err := js.run(request, "Restoring", func(ctx context.Context, j *job) (outcome, error) {
+			_, err := js.run(request, "Restoring", func(ctx context.Context, j *job) (form.Outcome, error) {
 				j.bytes.Store(1024)
 				select {
 				case <-ctx.Done():
 				case <-time.After(time.Minute):
 				}
-				return done("Restored it."), ctx.Err()
+				return form.Done("Restored it."), ctx.Err()
 			})
 			if err != nil {
 				t.Fatal(err)
@@ -143,9 +144,9 @@ func TestJobs_SuccessIsShownOnOnePage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		js := newJobs(t, newStore(t))
 		for _, failure := range []error{nil, errJobCancelled} {
-			if _, err := js.run(t.Context(), "Restoring", func(context.Context, *job) (outcome, error) {
+			if _, err := js.run(t.Context(), "Restoring", func(context.Context, *job) (form.Outcome, error) {
 				time.Sleep(time.Minute)
-				return done("Restored."), failure
+				return form.Done("Restored."), failure
 			}); err != nil {
 				t.Fatal(err)
 			}

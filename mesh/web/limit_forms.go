@@ -7,16 +7,17 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/web/form"
 )
 
-func (s *Server) limitVault(v control.Vault) *form {
+func (s *Server) limitVault(v control.Vault) *form.Form {
 	return limitForm("vault "+v.Name, v.LimitBytesPerSecond, func(ctx context.Context, limit int64) error {
 		_, err := s.API.LimitVault(ctx, control.LimitVault{Vault: v.Name, LimitBytesPerSecond: limit})
 		return err
 	})
 }
 
-func (s *Server) limitAppliance(r *http.Request) (*form, error) {
+func (s *Server) limitAppliance(r *http.Request) (*form.Form, error) {
 	a, err := s.API.ShowAppliance(r.Context(), control.ApplianceRequest{Appliance: param(r, "appliance")})
 	if err != nil {
 		return nil, err
@@ -28,17 +29,17 @@ func (s *Server) limitAppliance(r *http.Request) (*form, error) {
 }
 
 // limitForm asks for the bandwidth limit of a whole place.
-func limitForm(place string, current *int64, save func(ctx context.Context, bytesPerSecond int64) error) *form {
+func limitForm(place string, current *int64, save func(ctx context.Context, bytesPerSecond int64) error) *form.Form {
 	var limit int64
-	return &form{
+	return &form.Form{
 		Title: "Limit the speed to " + place, Button: "Save",
 		Intro: []string{"All shares together stay within this limit. It also applies to the copies that are running."},
-		Fields: []*field{{
+		Fields: []*form.Field{{
 			Name: "bwlimit", Label: "Bandwidth limit", Value: input.SizeText(orZero(current)), Default: "off",
-			Help: "For example 500K, 10 MB/s or 100 Mbit/s.", read: into(&limit, input.Rate), codes: []string{problem.CodeBadRate},
+			Help: "For example 500K, 10 MB/s or 100 Mbit/s.", Read: form.Into(&limit, input.Rate), Codes: []string{problem.CodeBadRate},
 		}},
-		submit: func(ctx context.Context) (outcome, error) {
-			return done("Saved the limit for %s.", place), save(ctx, limit)
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return form.Done("Saved the limit for %s.", place), save(ctx, limit)
 		},
 	}
 }

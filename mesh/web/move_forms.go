@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 // shareWork is an API method that changes shares. No shares select its default.
@@ -36,32 +37,32 @@ type move struct {
 }
 
 // shareForm completes a form that shows the consequences of work, and then does it as a job.
-func (s *Server) shareForm(f *form, m move, selection shareSelection, work shareWork) *form {
+func (s *Server) shareForm(f *form.Form, m move, selection form.ShareSelection, work shareWork) *form.Form {
 	describe := func(o control.ShareOperation) movePlan { return movePlan{s.locale(), o, s.API.Name(), m.isUndo} }
-	f.explain = func(ctx context.Context) (*consequences, error) {
-		if selection.isEmpty() {
-			return &consequences{Shares: selection.choices(nil)}, problem.Usage("choose at least one share.")
+	f.Explain = func(ctx context.Context) (*form.Consequences, error) {
+		if selection.IsEmpty() {
+			return &form.Consequences{Shares: selection.Choices(nil)}, problem.Usage("choose at least one share.")
 		}
-		plan, err := work.result(api.WithQuickPreview(ctx), selection.chosen, dryRun, func(control.Operation) error { return nil })
+		plan, err := work.result(api.WithQuickPreview(ctx), selection.Chosen, dryRun, func(control.Operation) error { return nil })
 		if err == nil && plan.Error != nil && len(plan.Shares) <= 1 {
 			err = plan.Error
 		}
 		return describe(plan).consequences(selection), err
 	}
-	f.submit = func(ctx context.Context) (outcome, error) {
-		return s.jobs.runAs(ctx, &job{Title: m.title, Resumes: m.isRollback}, func(ctx context.Context, j *job) (outcome, error) {
-			last, err := work.result(ctx, selection.chosen, control.Dry{}, j.follow)
+	f.Submit = func(ctx context.Context) (form.Outcome, error) {
+		return s.jobs.runAs(ctx, &job{Title: m.title, Resumes: m.isRollback}, func(ctx context.Context, j *job) (form.Outcome, error) {
+			last, err := work.result(ctx, selection.Chosen, control.Dry{}, j.follow)
 			if err != nil && len(last.Shares) > 1 { // the others may have succeeded
 				failure := problem.AsError(err)
 				for _, line := range describe(last).outcome().Details {
 					failure = failure.Fact("%s", line)
 				}
-				return outcome{}, failure
+				return form.Outcome{}, failure
 			}
 			result := describe(last).outcome()
 			result.Notice = m.notice
 			if err != nil {
-				return outcome{}, err
+				return form.Outcome{}, err
 			}
 			return result, nil
 		})
@@ -98,37 +99,37 @@ var rollbackTexts = map[string]struct{ title, intro, button, job, notice string 
 	},
 }
 
-func (s *Server) rollBack(r *http.Request) (*form, error) {
+func (s *Server) rollBack(r *http.Request) (*form.Form, error) {
 	state := cmp.Or(r.FormValue("state"), stateAtTime)
 	texts, isKnown := rollbackTexts[state]
 	if !isKnown {
 		return nil, problem.Usage("unknown state %q.", shell.Plain(state))
 	}
 	req := control.Rollback{BeforeAlarm: state == stateBeforeAlarm, Undo: state == stateUndo, Resume: state == stateResume}
-	f := &form{Title: texts.title, Intro: []string{texts.intro}, Button: texts.button}
+	f := &form.Form{Title: texts.title, Intro: []string{texts.intro}, Button: texts.button}
 	if state == stateAtTime {
 		given := r.URL.Query().Get("to") // a link has chosen it
-		f.Fields = append(f.Fields, &field{
-			Name: "to", Label: "Time", Value: given, Advanced: given != "", read: into(&req.To, required),
+		f.Fields = append(f.Fields, &form.Field{
+			Name: "to", Label: "Time", Value: given, Advanced: given != "", Read: form.Into(&req.To, form.Required),
 			Help: "Such as yesterday or 2026-12-22 14:00.",
 		})
-		exact := checkbox("exact", "Do not bring back a deleted nested subvolume that the latest restore point lacks", &req.Exact)
+		exact := form.Checkbox("exact", "Do not bring back a deleted nested subvolume that the latest restore point lacks", &req.Exact)
 		exact.Advanced = true
 		f.Fields = append(f.Fields, exact)
 	}
-	missing := checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing)
+	missing := form.Checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing)
 	if req.BeforeAlarm {
 		missing.Help = "This also accepts an older restore point if a place that has pinned a newer one cannot be reached."
 	}
 	missing.Advanced = true
 	f.Fields = append(f.Fields, missing, noLimitField(&req.NoLimit))
-	selection := selectionOf(r.Form)
-	if len(selection.chosen) == 0 && len(selection.offered) == 0 {
+	selection := form.SelectionOf(r.Form)
+	if len(selection.Chosen) == 0 && len(selection.Offered) == 0 {
 		var err error
 		if req.BeforeAlarm {
-			selection.chosen, err = s.sharesOfLatestIncident(r.Context())
+			selection.Chosen, err = s.sharesOfLatestIncident(r.Context())
 		} else {
-			selection.offered, err = s.replicatedShares(r.Context())
+			selection.Offered, err = s.replicatedShares(r.Context())
 		}
 		if err != nil {
 			return nil, err
@@ -177,7 +178,7 @@ func (s *Server) replicatedShares(ctx context.Context) ([]string, error) {
 }
 
 // otherEnds lists the appliances that shares can move from or to. The values are IDs.
-func (s *Server) otherEnds(ctx context.Context) ([]option, error) {
+func (s *Server) otherEnds(ctx context.Context) ([]form.Option, error) {
 	sources, _, err := s.replacementOptions(ctx) // they may have left the mesh
 	if err != nil {
 		return nil, err
@@ -186,12 +187,12 @@ func (s *Server) otherEnds(ctx context.Context) ([]option, error) {
 	if err != nil {
 		return nil, err
 	}
-	var options []option
+	var options []form.Option
 	for _, a := range others {
-		options = append(options, option{a.ID, a.Name})
+		options = append(options, form.Option{Value: a.ID, Label: a.Name})
 	}
 	for _, source := range sources {
-		if source.Value != "" && !slices.ContainsFunc(options, func(o option) bool { return o.Value == source.Value }) {
+		if source.Value != "" && !slices.ContainsFunc(options, func(o form.Option) bool { return o.Value == source.Value }) {
 			options = append(options, source)
 		}
 	}
@@ -200,27 +201,27 @@ func (s *Server) otherEnds(ctx context.Context) ([]option, error) {
 
 // otherEndField selects the other appliance of a move. It is collapsed if there is no choice, or a link has
 // made it.
-func (s *Server) otherEndField(r *http.Request, name, label string, to *string) (*field, error) {
+func (s *Server) otherEndField(r *http.Request, name, label string, to *string) (*form.Field, error) {
 	options, err := s.otherEnds(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	f := &field{Name: name, Label: label, Kind: selectField, Options: options, read: into(to, required)}
+	f := &form.Field{Name: name, Label: label, Kind: form.SelectField, Options: options, Read: form.Into(to, form.Required)}
 	given := r.URL.Query().Get(name)
-	switch i := slices.IndexFunc(options, func(o option) bool { return o.Value == given || strings.EqualFold(o.Label, given) }); {
+	switch i := slices.IndexFunc(options, func(o form.Option) bool { return o.Value == given || strings.EqualFold(o.Label, given) }); {
 	case i >= 0:
 		f.Options[i].Value = given
 		f.Value = given
 		f.Advanced = true
 	case len(options) != 1:
-		f.Options = append([]option{{"", "Choose…"}}, options...)
+		f.Options = append([]form.Option{{Value: "", Label: "Choose…"}}, options...)
 	}
 	return f, nil
 }
 
 type takeOverMethod func(context.Context, control.TakeOver, func(control.ShareOperation) error) error
 
-func (s *Server) takeOverForm(r *http.Request, f *form, m move, call takeOverMethod) (*form, error) {
+func (s *Server) takeOverForm(r *http.Request, f *form.Form, m move, call takeOverMethod) (*form.Form, error) {
 	var req control.TakeOver
 	from, err := s.otherEndField(r, "from", "From", &req.From)
 	if err != nil {
@@ -240,50 +241,50 @@ func (s *Server) takeOverForm(r *http.Request, f *form, m move, call takeOverMet
 		asked.Dry = dry
 		return call(ctx, asked, send)
 	}
-	return s.shareForm(f, m, selectionOf(r.Form), work), nil
+	return s.shareForm(f, m, form.SelectionOf(r.Form), work), nil
 }
 
-func (s *Server) failOver(r *http.Request) (*form, error) {
-	return s.takeOverForm(r, &form{
+func (s *Server) failOver(r *http.Request) (*form.Form, error) {
+	return s.takeOverForm(r, &form.Form{
 		Title: "Fail over to " + s.API.Name() + "?", Button: "Fail over",
 		Intro: []string{"The copies of another appliance's shares become live shares here."},
 	}, move{title: "Failing over", notice: "The failover is complete."}, s.API.Failover)
 }
 
-func (s *Server) undoFailover(r *http.Request) (*form, error) {
-	return s.takeOverForm(r, &form{
+func (s *Server) undoFailover(r *http.Request) (*form.Form, error) {
+	return s.takeOverForm(r, &form.Form{
 		Title: "Undo the failover?", Button: "Undo failover",
 		Intro: []string{"The shares on the other appliance stay in use. To keep the work that was done here, hand over instead."},
 	}, move{title: "Undoing the failover", notice: "The failover was undone.", isUndo: true}, s.API.UndoFailover)
 }
 
-func (s *Server) failBack(r *http.Request) (*form, error) {
-	return s.takeOverForm(r, &form{
+func (s *Server) failBack(r *http.Request) (*form.Form, error) {
+	return s.takeOverForm(r, &form.Form{
 		Title: "Fail back to " + s.API.Name() + "?", Button: "Fail back",
 		Intro: []string{"This takes shares back from the appliance that has stood in."},
 	}, move{title: "Failing back", notice: "The failback is complete."}, s.API.Failback)
 }
 
-func (s *Server) handOverShares(r *http.Request) (*form, error) {
-	return s.handoverForm(r, &form{
+func (s *Server) handOverShares(r *http.Request) (*form.Form, error) {
+	return s.handoverForm(r, &form.Form{
 		Title: "Hand shares over?", Button: "Hand over",
 		Intro: []string{"This is the first step of a planned failover or a failback. It makes sure that no change is lost."},
 	}, move{title: "Handing over", notice: "The handover is complete."}, control.HandOverShares{})
 }
 
-func (s *Server) leaveShares(r *http.Request) (*form, error) {
-	return s.handoverForm(r, &form{
+func (s *Server) leaveShares(r *http.Request) (*form.Form, error) {
+	return s.handoverForm(r, &form.Form{
 		Title: "Leave the shares there for good?", Button: "Leave for good",
 		Intro: []string{"This ends a failover without a failback. The shares on the other appliance stay in use."},
 	}, move{title: "Ending the failover", notice: "The failover has ended."}, control.HandOverShares{ForGood: true})
 }
 
-func (s *Server) handoverForm(r *http.Request, f *form, m move, req control.HandOverShares) (*form, error) {
+func (s *Server) handoverForm(r *http.Request, f *form.Form, m move, req control.HandOverShares) (*form.Form, error) {
 	to, err := s.otherEndField(r, "to", "To", &req.To)
 	if err != nil {
 		return nil, err
 	}
-	f.Fields = []*field{to}
+	f.Fields = []*form.Field{to}
 	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
 		asked := req
 		asked.Shares = shares
@@ -291,5 +292,5 @@ func (s *Server) handoverForm(r *http.Request, f *form, m move, req control.Hand
 		asked.Dry = dry
 		return s.API.HandOverShares(ctx, asked, send)
 	}
-	return s.shareForm(f, m, selectionOf(r.Form), work), nil
+	return s.shareForm(f, m, form.SelectionOf(r.Form), work), nil
 }

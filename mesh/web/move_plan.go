@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // movePlan describes the plan or the result of a rollback, handover, failover or failback.
@@ -37,23 +38,23 @@ func (p movePlan) address(c control.ShareChange) string {
 // figures matches the numbers in a text that are not part of a name.
 var figures = regexp.MustCompile(`(^| )\d[\d.]*`)
 
-func (p movePlan) consequences(selection shareSelection) *consequences {
-	result := consequences{Cautions: p.cautions()}
-	var planned []shareChoice
+func (p movePlan) consequences(selection form.ShareSelection) *form.Consequences {
+	result := form.Consequences{Cautions: p.cautions()}
+	var planned []form.ShareChoice
 	for _, c := range p.Shares {
 		address := p.address(c)
-		planned = append(planned, shareChoice{Value: address, Label: address, Checked: true, Note: p.note(c), Failed: c.Error != nil})
-		result.identity = append(result.identity, fmt.Sprintf("%q %s %t", address, p.stateIdentity(c), c.Error == nil))
+		planned = append(planned, form.ShareChoice{Value: address, Label: address, Checked: true, Note: p.note(c), Failed: c.Error != nil})
+		result.Identity = append(result.Identity, fmt.Sprintf("%q %s %t", address, p.stateIdentity(c), c.Error == nil))
 	}
 	for _, caution := range result.Cautions {
-		result.identity = append(result.identity, figures.ReplaceAllString(caution, ""))
+		result.Identity = append(result.Identity, figures.ReplaceAllString(caution, ""))
 	}
-	slices.Sort(result.identity)
-	selection.offered = slices.Concat(selection.offered, p.Offered)
-	result.Shares = selection.choices(planned)
+	slices.Sort(result.Identity)
+	selection.Offered = slices.Concat(selection.Offered, p.Offered)
+	result.Shares = selection.Choices(planned)
 	if p.Restore != nil {
 		result.Plan = p.previewOf(p.Restore)
-		result.Plan.IsFolded = !slices.ContainsFunc(result.Plan.Rows, func(row restoreRow) bool { return row.IsDoubtful })
+		result.Plan.IsFolded = !slices.ContainsFunc(result.Plan.Rows, func(row form.RestoreRow) bool { return row.IsDoubtful })
 	}
 	if len(p.changed()) > 0 {
 		result.Changes = p.changes()
@@ -102,7 +103,7 @@ func (p movePlan) note(c control.ShareChange) string {
 	if c.Nested > 0 {
 		parts = append(parts, "with "+p.Count(c.Nested, "nested subvolume"))
 	}
-	return capital(strings.Join(parts, ", "))
+	return say.Capital(strings.Join(parts, ", "))
 }
 
 func (p movePlan) changes() []string {
@@ -224,10 +225,10 @@ func (p movePlan) undo() string {
 }
 
 // outcome describes the result, apart from its notice.
-func (p movePlan) outcome() outcome {
-	result := outcome{Hints: slices.Concat(p.cautions(), p.Next)}
+func (p movePlan) outcome() form.Outcome {
+	result := form.Outcome{Hints: slices.Concat(p.cautions(), p.Next)}
 	if p.Kind == control.KindHandover { // the overview has the next steps, and drops them once the other appliance has acted
-		result = outcome{Hints: p.cautions(), next: "/"}
+		result = form.Outcome{Hints: p.cautions(), Next: "/"}
 	}
 	for _, c := range p.Shares {
 		result.Details = append(result.Details, p.result(c))

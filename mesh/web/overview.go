@@ -94,10 +94,10 @@ func (l locale) verdictOf(st control.Status) verdict {
 	}
 	v := verdict{Tone: levelTones[st.Verdict.Level], Title: headline(cmp.Or(st.Verdict.Headline, st.Verdict.Text))}
 	if st.Verdict.Away {
-		return verdict{Tone: idle, Title: capital(v.Title), Summary: l.awaySummary(st)}
+		return verdict{Tone: idle, Title: say.Capital(v.Title), Summary: l.awaySummary(st)}
 	}
 	if st.Verdict.Level == "" {
-		v.Title = capital(v.Title)
+		v.Title = say.Capital(v.Title)
 	}
 	if caveat := say.Caveat(st); caveat != "" {
 		v.Title += caveat

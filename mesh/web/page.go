@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 //go:embed templates
@@ -28,9 +29,9 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"shareURL": shareURL, "taskURL": taskURL,
 		"runURL": runURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
 		"vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
-		"remedies": roots.remedies, "onHost": container.Hints, "pair": pair, "icon": icon, "mark": mark,
+		"remedies": roots.remedies, "onHost": container.Hints, "pair": pair, "icon": icon, "mark": mark, "toneOf": toneOf,
 		"silence": say.Silence,
-		"plain":   plain, "capital": capital, "join": strings.Join,
+		"plain":   plain, "capital": say.Capital, "join": strings.Join,
 		"headline":   headline,
 		"fileName":   fileName,
 		"sentence":   func(text string) string { return sentence(plain(text)) },
@@ -53,7 +54,7 @@ type page struct {
 	Data    any            // result of view.data
 	Live    string         // URL from which to update the page; empty if only its jobs are updated
 	Fault   *problem.Error // error of the request, if any
-	Outcome *outcome       // of the last action
+	Outcome *form.Outcome  // of the last action
 	Jobs    []*job
 	Silent  []problem.Silence // copies that could not be searched
 

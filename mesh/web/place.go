@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
 )
 
@@ -163,7 +164,7 @@ func disksIn(st control.Status) []control.Disk {
 }
 
 func appliancePlaceOf(a control.Appliance) storagePlace {
-	p := storagePlace{Kind: appliancePlace, Name: a.Name, Host: a, Tone: good, State: capital(a.State)}
+	p := storagePlace{Kind: appliancePlace, Name: a.Name, Host: a, Tone: good, State: say.Capital(a.State)}
 	if a.State != control.Online {
 		p.Tone = warn
 		p.Absent = true

@@ -11,39 +11,39 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
 )
 
-// branch is a link from a form that only asks which form the user needs.
-type branch struct{ Icon, Label, Help, URL string }
-
 // addPlace asks for the kind of a new place. The forms of the kinds return to the page that offered it.
-func (*Server) addPlace(r *http.Request) (*form, error) {
+func (*Server) addPlace(r *http.Request) (*form.Form, error) {
 	here := func(action string) string { return link(r.URL.EscapedPath(), "do", action) }
-	return &form{
+	return &form.Form{
 		Title: "Add a place", Intro: []string{"Where do you want to keep copies of your shares?"},
-		Branches: []branch{
-			{"usb", "USB disk", "Plugged into this appliance. Several can take turns.", here("add-disk")},
-			{"nas", "Another NAS", "It runs btrmesh too, and can take over your shares.", "/appliances#pair"},
-			{"globe", "SSH server", "An old NAS, a rented storage box, or any account with SFTP.", here("add-ssh")},
-			{"vault", "S3 bucket", "Storage that you rent from a cloud provider.", here("add-bucket")},
-			{"shield", "A friend's NAS", "Your friend runs btrmesh, and has sent you an invitation.", here("add-friend-vault")},
-			{"folder", "Folder", "On a disk or a network share that is mounted here.", here("add-folder")},
-			{"swap", "REST server", "A server for restic's REST protocol.", here("add-rest")},
+		Branches: []form.Branch{
+			{Icon: "usb", Label: "USB disk", Help: "Plugged into this appliance. Several can take turns.", URL: here("add-disk")},
+			{Icon: "nas", Label: "Another NAS", Help: "It runs btrmesh too, and can take over your shares.", URL: "/appliances#pair"},
+			{Icon: "globe", Label: "SSH server", Help: "An old NAS, a rented storage box, or any account with SFTP.", URL: here("add-ssh")},
+			{Icon: "vault", Label: "S3 bucket", Help: "Storage that you rent from a cloud provider.", URL: here("add-bucket")},
+			{Icon: "shield", Label: "A friend's NAS", Help: "Your friend runs btrmesh, and has sent you an invitation.", URL: here("add-friend-vault")},
+			{Icon: "folder", Label: "Folder", Help: "On a disk or a network share that is mounted here.", URL: here("add-folder")},
+			{Icon: "swap", Label: "REST server", Help: "A server for restic's REST protocol.", URL: here("add-rest")},
 		},
-		submit: func(context.Context) (outcome, error) { return outcome{}, problem.Usage("choose the kind of place.") },
+		Submit: func(context.Context) (form.Outcome, error) {
+			return form.Outcome{}, problem.Usage("choose the kind of place.")
+		},
 	}, nil
 }
 
 // vaultKindForm is the part of the form for a new vault that depends on its storage.
 type vaultKindForm struct {
 	title, intro, button string
-	name                 string   // proposed for the vault
-	fields               []*field // they fill access
+	name                 string        // proposed for the vault
+	fields               []*form.Field // they fill access
 	access               *vaultAccess
 }
 
-func (s *Server) addSSHServer(r *http.Request) (*form, error) {
+func (s *Server) addSSHServer(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{}
 	password := a.sshPasswordField()
 	password.Label = "Password"
@@ -51,59 +51,59 @@ func (s *Server) addSSHServer(r *http.Request) (*form, error) {
 	server, user, folder := a.sshAccountFields(s.API.Name())
 	return s.newVaultForm(r, vaultKindForm{
 		title: "Add an SSH server", intro: "The server needs only SFTP, and cannot read the copies.", button: "Connect", name: "server",
-		fields: []*field{server, user, password, folder, a.sshKeyField(), a.hostKeyField()}, access: a,
+		fields: []*form.Field{server, user, password, folder, a.sshKeyField(), a.hostKeyField()}, access: a,
 	})
 }
 
-func (s *Server) addBucket(r *http.Request) (*form, error) {
+func (s *Server) addBucket(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{}
 	fields := fieldsFor(inBucket, slices.Concat(a.locationFields(), a.credentialFields()))
-	endpoint := fieldNamed(fields, "endpoint")
+	endpoint := form.FieldNamed(fields, "endpoint")
 	endpoint.Help = "The provider's server, such as s3.example.org."
-	endpoint.codes = []string{problem.CodeVaultNotFound, problem.CodePoolAbsent}
-	requireInput(endpoint, fieldNamed(fields, "bucket"))
-	fieldNamed(fields, "access-key").Help = ""
+	endpoint.Codes = []string{problem.CodeVaultNotFound, problem.CodePoolAbsent}
+	form.RequireInput(endpoint, form.FieldNamed(fields, "bucket"))
+	form.FieldNamed(fields, "access-key").Help = ""
 	return s.newVaultForm(r, vaultKindForm{
 		title: "Add an S3 bucket", intro: "Create the bucket and its keys first. The provider cannot read the copies.", button: "Connect",
 		name: "cloud", fields: fields, access: a,
 	})
 }
 
-func (s *Server) addRESTServer(r *http.Request) (*form, error) {
+func (s *Server) addRESTServer(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{}
 	address := a.locationField("Address", "For example https://backup.example.org/"+s.API.Name()+".")
-	address.read = func(what, text string) error {
-		text, err := required(what, text)
+	address.Read = func(what, text string) error {
+		text, err := form.Required(what, text)
 		a.Location = restScheme + strings.TrimPrefix(text, restScheme)
 		return err
 	}
 	login := fieldsFor(onRESTServer, a.credentialFields())
-	user := fieldNamed(login, "access-key")
+	user := form.FieldNamed(login, "access-key")
 	user.Label = "User name"
 	user.Help = ""
 	user.Kind = ""
-	fieldNamed(login, "secret-key").Label = "Password"
+	form.FieldNamed(login, "secret-key").Label = "Password"
 	return s.newVaultForm(r, vaultKindForm{
 		title: "Add a REST server", intro: "The server cannot read the copies.", button: "Connect", name: "server",
-		fields: append([]*field{address}, login...), access: a,
+		fields: append([]*form.Field{address}, login...), access: a,
 	})
 }
 
-func (s *Server) addFolder(r *http.Request) (*form, error) {
+func (s *Server) addFolder(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{}
 	folder := a.locationField("Folder", "Its full path, such as /mnt/backup/vault.")
-	requireInput(folder)
+	form.RequireInput(folder)
 	return s.newVaultForm(r, vaultKindForm{
 		title: "Add a folder", intro: "The copies are encrypted. Mount the disk or the network share first.", button: "Add vault",
-		name: "folder", fields: []*field{folder}, access: a,
+		name: "folder", fields: []*form.Field{folder}, access: a,
 	})
 }
 
 // addFriendVault is the guest's side of hostVault.
-func (s *Server) addFriendVault(r *http.Request) (*form, error) {
+func (s *Server) addFriendVault(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{}
 	invitation := invitationFields(&a.Location, &a.At, "your friend's appliance")
-	fieldNamed(invitation, "address").Advanced = true
+	form.FieldNamed(invitation, "address").Advanced = true
 	return s.newVaultForm(r, vaultKindForm{
 		title: "Add a vault at a friend's", intro: "Your friend cannot read the copies, and does not become a member.", button: "Add vault",
 		name: "friend", fields: invitation, access: a,
@@ -111,38 +111,38 @@ func (s *Server) addFriendVault(r *http.Request) (*form, error) {
 }
 
 // newVaultForm adds a vault, and copies all shares to it if it is new and the user wants that.
-func (s *Server) newVaultForm(r *http.Request, kind vaultKindForm) (*form, error) {
+func (s *Server) newVaultForm(r *http.Request, kind vaultKindForm) (*form.Form, error) {
 	vaults, err := s.API.Vaults(r.Context(), control.None{})
 	if err != nil {
 		return nil, err
 	}
 	a := kind.access
-	name := &field{
-		Name: "name", Label: "Name of the place", Default: kind.name, read: into(&a.Name, required), codes: []string{problem.CodeBadName},
+	name := &form.Field{
+		Name: "name", Label: "Name of the place", Default: kind.name, Read: form.Into(&a.Name, form.Required), Codes: []string{problem.CodeBadName},
 	}
 	var copiesAll bool
-	copyAll := checkbox("copy-all", "Copy all shares there, every hour", &copiesAll)
+	copyAll := form.Checkbox("copy-all", "Copy all shares there, every hour", &copiesAll)
 	if r.Method != http.MethodPost { // a request that omits these fields does not ask for the proposals
 		name.Value = freeVaultName(kind.name, vaults)
 		copyAll.Value = "yes"
 	}
 	settings := editSettings(defaultSettings(false), false)
-	add := func(ctx context.Context) (outcome, error) {
+	add := func(ctx context.Context) (form.Outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)
 		if err != nil || !change.Created || !copiesAll {
 			return vaultAdded(change), err
 		}
 		return s.copyAllTo(ctx, change, settings.patch), nil
 	}
-	return &form{
+	return &form.Form{
 		Title: kind.title, Button: kind.button, Intro: []string{kind.intro + " Next, you get a recovery sheet with the key."},
-		Fields: slices.Concat(kind.fields, []*field{name, copyAll, settings.historyChoice()}, a.existingVaultFields()),
-		warn:   s.warnOfTakeover(a), submit: s.submitVault(a, add),
+		Fields: slices.Concat(kind.fields, []*form.Field{name, copyAll, settings.historyChoice()}, a.existingVaultFields()),
+		Warn:   s.warnOfTakeover(a), Submit: s.submitVault(a, add),
 	}, nil
 }
 
 // copyAllTo protects all shares in a new vault. Its recovery sheet must follow in any case, so a failure is only a warning.
-func (s *Server) copyAllTo(ctx context.Context, added control.VaultChange, set task.Patch) outcome {
+func (s *Server) copyAllTo(ctx context.Context, added control.VaultChange, set task.Patch) form.Outcome {
 	set.EverySeconds = new(int64(setting.VaultEverySeconds))
 	to := []string{s.API.Name() + ":" + added.Vault.Pool}
 	result := vaultAdded(added)
@@ -155,7 +155,7 @@ func (s *Server) copyAllTo(ctx context.Context, added control.VaultChange, set t
 	l := s.locale()
 	facts := slices.Concat(l.placementFacts(protected.Placed), l.loadFacts(protected.PolicyChange), say.Uncopied(protected))
 	for _, line := range factLines(facts) {
-		result.Details = append(result.Details, capital(line))
+		result.Details = append(result.Details, say.Capital(line))
 	}
 	return result
 }

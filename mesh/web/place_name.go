@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // The daemon reports a vault as a pool of the appliance that writes it. The pages show it as a place of its own.
@@ -85,13 +86,13 @@ func withoutVaults(pools []control.Pool, err error) ([]control.Pool, error) {
 }
 
 // vaultOptions offers the vaults of this appliance as targets.
-func (l locale) vaultOptions(vaults []control.Vault) (options []option) {
+func (l locale) vaultOptions(vaults []control.Vault) (options []form.Option) {
 	for _, v := range vaults {
 		label := v.Name + " (vault)"
 		if v.State != control.VaultOK {
 			label = v.Name + " (vault, " + strings.ToLower(vaultStanding(v.State).Word) + ")"
 		}
-		options = append(options, option{l.Self + ":" + v.Pool, label})
+		options = append(options, form.Option{Value: l.Self + ":" + v.Pool, Label: label})
 	}
 	return options
 }

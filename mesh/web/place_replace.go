@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
+	"btrmesh/mesh/web/form"
 )
 
 // replaceURL returns the page that guides the replacement of a target.
@@ -124,27 +125,27 @@ func whyUnmoved(share control.DrainedShare, drain control.Drain) string {
 }
 
 // replaceTarget starts to move this appliance's copies from one target to another.
-func (s *Server) replaceTarget(r *http.Request) (*form, error) {
+func (s *Server) replaceTarget(r *http.Request) (*form.Form, error) {
 	old, candidates, err := s.replacementCandidates(r)
 	if err != nil {
 		return nil, err
 	}
 	req := control.DrainAppliance{Appliance: old.ID}
-	to := &field{
-		Name: "successor", Label: "New place", Kind: selectField, read: into(&req.To, required),
-		Help: "Its administrator can read the copies.", codes: []string{problem.CodeUsage},
+	to := &form.Field{
+		Name: "successor", Label: "New place", Kind: form.SelectField, Read: form.Into(&req.To, form.Required),
+		Help: "Its administrator can read the copies.", Codes: []string{problem.CodeUsage},
 	}
 	for _, a := range candidates {
-		to.Options = append(to.Options, option{a.Name, a.Name})
+		to.Options = append(to.Options, form.Option{Value: a.Name, Label: a.Name})
 	}
-	return &form{
-		Title: "Move the copies from " + old.Name, Button: "Start copying", Fields: []*field{to},
+	return &form.Form{
+		Title: "Move the copies from " + old.Name, Button: "Start copying", Fields: []*form.Field{to},
 		Intro: []string{
 			"Each share is copied to the new place first. " + old.Name + " keeps receiving it until that copy is confirmed.",
 			"Nothing is deleted. The new copies start from the present state: older restore points stay on " + old.Name + ".",
 			"If you stop later, the new place keeps receiving its shares and stays trusted.",
 		},
-		preview: func(ctx context.Context) ([]control.Fact, error) {
+		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			trial := req
 			trial.Dry = dryRun
 			drain, err := s.API.Drain(ctx, trial)
@@ -153,9 +154,9 @@ func (s *Server) replaceTarget(r *http.Request) (*form, error) {
 			}
 			return s.locale().describeMoves(drain), nil
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.Drain(ctx, req)
-			return outcome{next: replaceURL(old.Name)}, err
+			return form.Outcome{Next: replaceURL(old.Name)}, err
 		},
 	}, nil
 }

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
+	"btrmesh/mesh/web/form"
 )
 
 type shownPolicy struct {
@@ -126,7 +127,7 @@ func shortagesOf(p control.Policy) (list []shortage) {
 func otherSettings(p control.Policy) (facts []control.Fact) {
 	e := editSettings(p.TaskSettings, false)
 	for _, f := range e.fields {
-		if f.Kind != keepField && !slices.Contains(e.schedules, f) {
+		if f.Kind != form.KeepField && !slices.Contains(e.schedules, f) {
 			facts = append(facts, control.Fact{Name: f.Label, Text: f.Value})
 		}
 	}
@@ -162,8 +163,8 @@ func (s *Server) policy(r *http.Request) (any, error) {
 	return shownPolicyPage{
 		shownPolicy: l.showPolicy(p), Shortages: shortagesOf(p), Settings: otherSettings(p), Own: own,
 		Keeps: []keptPoints{
-			{"In each copy", l.outlook(p.KeepTarget, p.TaskSettings), describeKeep(p.KeepTarget)},
-			{"On this appliance", l.outlook(p.SourceRetention(), p.TaskSettings), describeKeep(p.SourceRetention())},
+			{"In each copy", l.outlook(p.KeepTarget, p.TaskSettings), form.DescribeKeep(p.KeepTarget)},
+			{"On this appliance", l.outlook(p.SourceRetention(), p.TaskSettings), form.DescribeKeep(p.SourceRetention())},
 		},
 		Page: paginate(r, p.Selected, func(share control.PolicyShare) string { return share.Share }),
 	}, nil

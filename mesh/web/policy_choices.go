@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/placement"
+	"btrmesh/mesh/web/form"
 )
 
 // policyChoices are the shares and places that a policy form offers.
@@ -34,14 +35,14 @@ func (s *Server) policyChoices(ctx context.Context) (policyChoices, error) {
 }
 
 // shareOptions returns one option per share. Its value is the spelling that current has, if it has one.
-func (c policyChoices) shareOptions(current []string) []option {
+func (c policyChoices) shareOptions(current []string) []form.Option {
 	count := map[string]int{}
 	for _, share := range c.shares {
 		count[share.Name]++
 	}
-	var options []option
+	var options []form.Option
 	for _, share := range c.shares {
-		o := option{placement.Literal(share.Pool + ":" + share.Name), share.Name}
+		o := form.Option{Value: placement.Literal(share.Pool + ":" + share.Name), Label: share.Name}
 		if plain := placement.Literal(share.Name); count[share.Name] == 1 && slices.Contains(current, plain) {
 			o.Value = plain
 		}
@@ -54,14 +55,14 @@ func (c policyChoices) shareOptions(current []string) []option {
 }
 
 // placeOptions returns the places for copies: the pools of other appliances, the vaults, and the local pools if there are several.
-func (c policyChoices) placeOptions(current []string) []option {
+func (c policyChoices) placeOptions(current []string) []form.Option {
 	count := map[string]int{}
 	for _, p := range c.pools {
 		count[p.Appliance]++
 	}
-	var remote, local []option
+	var remote, local []form.Option
 	for _, p := range c.pools {
-		o := option{p.Appliance + ":" + p.Name, p.Appliance + ", " + p.Name}
+		o := form.Option{Value: p.Appliance + ":" + p.Name, Label: p.Appliance + ", " + p.Name}
 		if count[p.Appliance] == 1 && slices.Contains(current, p.Appliance) {
 			o.Value = p.Appliance
 		}

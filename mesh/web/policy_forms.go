@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
 )
 
@@ -28,7 +29,7 @@ type policyEditor struct {
 	copies   int64 // before the edit
 }
 
-func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []*field) {
+func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []*form.Field) {
 	e := &policyEditor{
 		req:      control.SetPolicy{Name: p.Name, ReplaceAfterSeconds: new(int64)},
 		settings: editSettings(p.TaskSettings, false),
@@ -38,39 +39,39 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 		e.settings.offerIgnore()
 	}
 	const patterns = "Other names or patterns, such as home/*"
-	shares := newPickField("shares", "What to copy", &pickGroup{
+	shares := form.NewPickField("shares", "What to copy", &form.PickGroup{
 		Any: "All shares, also those created later", Some: "Only some shares", Other: patterns,
-		options: choices.shareOptions(p.Shares), current: p.Shares, parseNames: lines,
+		Offered: choices.shareOptions(p.Shares), Current: p.Shares, ParseNames: form.Lines,
 	}, &e.req.Shares)
 	placeOptions := choices.placeOptions(p.To)
-	places := newPickField("targets", "Places", &pickGroup{
+	places := form.NewPickField("targets", "Places", &form.PickGroup{
 		Any: "Let btrmesh choose the appliances", Some: "Only some places", Other: "Other places, such as nas-c:usb",
-		options: placeOptions, current: p.To, parseNames: placeNames(placeOptions, p.To),
+		Offered: placeOptions, Current: p.To, ParseNames: placeNames(placeOptions, p.To),
 	}, &e.req.To)
-	places.codes = []string{problem.CodeApplianceNotFound, problem.CodeSelfTarget}
+	places.Codes = []string{problem.CodeApplianceNotFound, problem.CodeSelfTarget}
 	places.Advanced = p.Name != "" // a new policy has to say where
-	copies := &field{
+	copies := &form.Field{
 		Name: "copies", Label: "Copies", Advanced: true, Value: strconv.FormatInt(p.Copies, 10), Default: strconv.FormatInt(p.Copies, 10),
-		Help: "Each copy is on a different appliance.", read: into(&e.req.Copies, input.Count),
+		Help: "Each copy is on a different appliance.", Read: form.Into(&e.req.Copies, input.Count),
 	}
-	exclude := newPickField("exclude", "Leave out", &pickGroup{
-		Other: patterns, options: choices.shareOptions(p.Exclude), current: p.Exclude, parseNames: lines,
+	exclude := form.NewPickField("exclude", "Leave out", &form.PickGroup{
+		Other: patterns, Offered: choices.shareOptions(p.Exclude), Current: p.Exclude, ParseNames: form.Lines,
 	}, &e.req.Exclude)
 	exclude.Advanced = len(p.Exclude) == 0
-	replace := &field{
+	replace := &form.Field{
 		Name: "replace-after", Label: "Replace a place after", Value: spellDuration(input.SecondsText(p.ReplaceAfterSeconds)),
 		Default: spellDuration(input.SecondsText(proposedReplaceAfterSeconds)), Advanced: true,
 		Help: "How long an appliance may be offline or full before another one gets the copy.",
-		read: into(e.req.ReplaceAfterSeconds, input.SecondsOrOff),
+		Read: form.Into(e.req.ReplaceAfterSeconds, input.SecondsOrOff),
 	}
-	delays := presetsOf(option{"1d", "1 day"}, option{"3d", "3 days"}, option{"14d", "14 days"}, option{off, "Never"})
-	asPresetField(replace, delays, spellDuration, replace.Value)
-	return e, slices.Concat([]*field{shares, exclude, places, copies}, e.settings.choices(choices.locale), []*field{replace})
+	delays := form.PresetsOf(form.Option{Value: "1d", Label: "1 day"}, form.Option{Value: "3d", Label: "3 days"}, form.Option{Value: "14d", Label: "14 days"}, form.Option{Value: off, Label: "Never"})
+	form.AsPresetField(replace, delays, spellDuration, replace.Value)
+	return e, slices.Concat([]*form.Field{shares, exclude, places, copies}, e.settings.choices(choices.locale), []*form.Field{replace})
 }
 
 // placeNames returns a parser that splits text into words, but keeps a line whole if it is an offered or
 // current place. The label of a pool may contain spaces and commas.
-func placeNames(options []option, current []string) func(what, text string) ([]string, error) {
+func placeNames(options []form.Option, current []string) func(what, text string) ([]string, error) {
 	known := slices.Clone(current)
 	for _, o := range options {
 		known = append(known, o.Value)
@@ -82,7 +83,7 @@ func placeNames(options []option, current []string) func(what, text string) ([]s
 			if slices.Contains(known, line) {
 				names = append(names, line)
 			} else {
-				names = append(names, splitWords(line)...)
+				names = append(names, form.SplitWords(line)...)
 			}
 		}
 		return names, nil
@@ -99,14 +100,14 @@ func (e *policyEditor) request(dry control.Dry) control.SetPolicy {
 }
 
 func (e *policyEditor) warnings() []string {
-	list := commaWarnings(slices.Concat(e.req.Shares, e.req.Exclude))
+	list := form.CommaWarnings(slices.Concat(e.req.Shares, e.req.Exclude))
 	if fixed := int64(len(e.req.To)); fixed > 0 && e.req.Copies != e.copies && e.req.Copies != fixed {
 		list = append(list, "The number of copies has no effect unless btrmesh chooses the appliances.")
 	}
 	return list
 }
 
-func (s *Server) addPolicy(r *http.Request) (*form, error) {
+func (s *Server) addPolicy(r *http.Request) (*form.Form, error) {
 	choices, err := s.policyChoices(r.Context())
 	if err != nil {
 		return nil, err
@@ -120,9 +121,9 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 		Copies:              int64(max(1, min(choices.acceptingAppliances(), proposedCopies))),
 		ReplaceAfterSeconds: proposedReplaceAfterSeconds, TaskSettings: proposeFor(choices.proposedTargets(), defaultSettings(false)),
 	}, choices)
-	name := &field{
-		Name: "name", Label: "Policy name", Value: proposedPolicyName(existing), Advanced: len(existing) == 0, read: into(&e.req.Name, required),
-		codes: []string{problem.CodeBadName, problem.CodePolicyExists},
+	name := &form.Field{
+		Name: "name", Label: "Policy name", Value: proposedPolicyName(existing), Advanced: len(existing) == 0, Read: form.Into(&e.req.Name, form.Required),
+		Codes: []string{problem.CodeBadName, problem.CodePolicyExists},
 	}
 	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
 		req := e.request(dry)
@@ -131,15 +132,15 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 		}
 		return s.API.AddPolicy(ctx, req)
 	}
-	return &form{
-		Title: "Protect shares", Button: "Protect shares", Fields: append([]*field{name}, fields...),
+	return &form.Form{
+		Title: "Protect shares", Button: "Protect shares", Fields: append([]*form.Field{name}, fields...),
 		Intro: []string{"A policy keeps copies of your shares up to date, including the shares nested in them."},
-		preview: func(ctx context.Context) ([]control.Fact, error) {
+		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := add(ctx, dryRun)
 			return s.describePolicyChange(change), err
 		},
-		warn: func(context.Context) ([]string, error) { return e.warnings(), nil },
-		submit: func(ctx context.Context) (outcome, error) {
+		Warn: func(context.Context) ([]string, error) { return e.warnings(), nil },
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := add(ctx, control.Dry{})
 			return policyAdded(change), err
 		},
@@ -155,11 +156,11 @@ func proposedPolicyName(existing []control.Policy) string {
 	return name
 }
 
-func policyAdded(change control.PolicyChange) outcome {
-	return outcome{Notice: "Added policy " + change.Policy.Name, next: policyURL(change.Policy.Name)}
+func policyAdded(change control.PolicyChange) form.Outcome {
+	return form.Outcome{Notice: "Added policy " + change.Policy.Name, Next: policyURL(change.Policy.Name)}
 }
 
-func (s *Server) editPolicy(r *http.Request) (*form, error) {
+func (s *Server) editPolicy(r *http.Request) (*form.Form, error) {
 	p, err := s.API.Policy(r.Context(), control.PolicyRequest{Policy: param(r, "policy")})
 	if err != nil {
 		return nil, err
@@ -170,31 +171,31 @@ func (s *Server) editPolicy(r *http.Request) (*form, error) {
 	}
 	e, fields := newPolicyEditor(p, choices)
 	edit := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
-		if !slices.ContainsFunc(fields, func(f *field) bool { return f.edited }) && e.settings.patch == (task.Patch{}) {
+		if !slices.ContainsFunc(fields, func(f *form.Field) bool { return f.Edited }) && e.settings.patch == (task.Patch{}) {
 			return control.PolicyChange{Policy: p, Unchanged: true}, nil
 		}
 		return s.API.EditPolicy(ctx, e.request(dry))
 	}
-	return &form{
+	return &form.Form{
 		Title: "Settings of policy " + p.Name, Button: "Save", Fields: fields,
 		Intro: []string{"These settings apply to " + s.locale().policyScope(p) + ". A share that you have given a longer history keeps it."},
-		preview: func(ctx context.Context) ([]control.Fact, error) {
+		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
 			if err != nil {
 				return nil, err
 			}
 			return s.locale().describePolicyEdit(p, change), nil
 		},
-		warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]string, error) {
 			change, err := edit(ctx, dryRun)
 			return append(e.warnings(), s.policyLosses(change)...), err
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := edit(ctx, control.Dry{})
 			if change.Unchanged {
-				return done("Nothing changed."), err
+				return form.Done("Nothing changed."), err
 			}
-			return done("Saved the settings."), err
+			return form.Done("Saved the settings."), err
 		},
 	}, nil
 }
@@ -218,50 +219,50 @@ func (s *Server) policyLosses(change control.PolicyChange) []string {
 	return append(say.PolicyLosses(change), pruning...)
 }
 
-func (s *Server) switchPolicy(r *http.Request) (*form, error) {
+func (s *Server) switchPolicy(r *http.Request) (*form.Form, error) {
 	req := control.SetPolicy{Name: param(r, "policy"), Enabled: new(param(r, "on") != "")}
 	if *req.Enabled {
-		return button("Enable the policy", s.API.EditPolicy, req), nil
+		return form.OneButton("Enable the policy", s.API.EditPolicy, req), nil
 	}
-	return button("Disable the policy", s.API.EditPolicy, req), nil
+	return form.OneButton("Disable the policy", s.API.EditPolicy, req), nil
 }
 
-func (s *Server) removePolicy(r *http.Request) (*form, error) {
+func (s *Server) removePolicy(r *http.Request) (*form.Form, error) {
 	req := control.RemovePolicy{Policy: param(r, "policy")}
-	return &form{
+	return &form.Form{
 		Title: "Remove policy " + req.Policy + "?", Button: "Remove policy", Danger: true,
 		Intro: []string{
 			"Its shares are no longer copied, unless you keep its tasks. No copy or restore point is deleted.",
 			"To undo this, add the policy again.",
 		},
-		Fields: []*field{checkbox("keep-tasks", "Keep its tasks running", &req.KeepTasks)},
-		submit: func(ctx context.Context) (outcome, error) {
+		Fields: []*form.Field{form.Checkbox("keep-tasks", "Keep its tasks running", &req.KeepTasks)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RemovePolicy(ctx, req)
-			return outcome{Notice: "Removed policy " + req.Policy, next: "/policies"}, err
+			return form.Outcome{Notice: "Removed policy " + req.Policy, Next: "/policies"}, err
 		},
 	}, nil
 }
 
-func (s *Server) apply(*http.Request) (*form, error) {
+func (s *Server) apply(*http.Request) (*form.Form, error) {
 	var document string
-	return &form{
+	return &form.Form{
 		Title: "Apply a configuration", Button: "Apply",
 		Intro: []string{"Paste the content of an exported file. You see the changes before they apply. Whatever the file omits stays as it is."},
-		Fields: []*field{{
-			Name: "toml", Label: "Configuration", Kind: linesField, read: into(&document, verbatim),
-			codes: []string{problem.CodeUsage},
+		Fields: []*form.Field{{
+			Name: "toml", Label: "Configuration", Kind: form.LinesField, Read: form.Into(&document, form.Verbatim),
+			Codes: []string{problem.CodeUsage},
 		}},
-		warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.Apply(ctx, control.Apply{TOML: document, Dry: dryRun})
 			l := s.locale()
 			return slices.Concat(factLines(would.Changes), factLines(l.historyFacts(l.EditedHistory(would.History))), would.Warnings), err
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			applied, err := s.API.Apply(ctx, control.Apply{TOML: document})
 			if !applied.Changed {
-				return done("Nothing changed."), err
+				return form.Done("Nothing changed."), err
 			}
-			return outcome{Notice: "Applied the configuration", Details: factLines(applied.Changes)}, err
+			return form.Outcome{Notice: "Applied the configuration", Details: factLines(applied.Changes)}, err
 		},
 	}, nil
 }

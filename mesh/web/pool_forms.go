@@ -10,18 +10,19 @@ import (
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/web/form"
 )
 
 // poolOptions lists pools after an empty choice with the label none.
-func (s *Server) poolOptions(none string, pools []control.Pool) []option {
-	options := []option{{"", none}}
+func (s *Server) poolOptions(none string, pools []control.Pool) []form.Option {
+	options := []form.Option{{Value: "", Label: none}}
 	for _, p := range pools {
-		options = append(options, option{p.Name, p.Name + s.locale().freeSpace(p)})
+		options = append(options, form.Option{Value: p.Name, Label: p.Name + s.locale().freeSpace(p)})
 	}
 	return options
 }
 
-func (s *Server) allowPool(r *http.Request) (*form, error) {
+func (s *Server) allowPool(r *http.Request) (*form.Form, error) {
 	req := control.AllowPool{Pool: param(r, "pool"), Appliance: param(r, "appliance"), AllMembers: param(r, "all-members") != ""}
 	grantee := req.Appliance
 	if req.AllMembers {
@@ -42,31 +43,31 @@ func (s *Server) allowPool(r *http.Request) (*form, error) {
 	if more := r.FormValue("add-share"); more != "" && len(shares) > 0 && !slices.Contains(shares, more) {
 		shares = append(slices.Clone(shares), more)
 	}
-	return &form{
+	return &form.Form{
 		Title: "Access of " + grantee + " to pool " + req.Pool, Button: "Save",
-		Fields: []*field{{
+		Fields: []*form.Field{{
 			Name: "quota", Label: "Quota", Value: input.SizeText(orZero(current.QuotaBytes)), Default: "off",
-			Help: "For example 500G or 2 TB.", read: into(&req.QuotaBytes, input.SizeOrOff),
+			Help: "For example 500G or 2 TB.", Read: form.Into(&req.QuotaBytes, input.SizeOrOff),
 		}, {
 			Name: "min-keep", Label: "Keep restore points for at least", Value: input.SecondsText(orZero(current.MinKeepSeconds)),
 			Default: "off", Help: "For example 30d. The other appliance cannot shorten this.",
-			read: into(&req.MinKeepSeconds, input.SecondsOrOff),
+			Read: form.Into(&req.MinKeepSeconds, input.SecondsOrOff),
 		}, {
-			Name: "shares", Label: "Allowed shares", Kind: linesField, Value: strings.Join(shares, "\n"),
-			Help: "One per line. Leave empty to allow all.", read: into(&req.Shares, lines),
+			Name: "shares", Label: "Allowed shares", Kind: form.LinesField, Value: strings.Join(shares, "\n"),
+			Help: "One per line. Leave empty to allow all.", Read: form.Into(&req.Shares, form.Lines),
 		}, guardField(current, &req)},
-		warn: func(context.Context) ([]string, error) { return commaWarnings(req.Shares), nil },
-		submit: func(ctx context.Context) (outcome, error) {
+		Warn: func(context.Context) ([]string, error) { return form.CommaWarnings(req.Shares), nil },
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			req.Clear = append(req.Clear, clearedLimits(current, req)...)
 			_, err := s.API.AllowPool(ctx, req)
-			return done("Saved the access of %s to pool %s.", grantee, req.Pool), err
+			return form.Done("Saved the access of %s to pool %s.", grantee, req.Pool), err
 		},
 	}, err
 }
 
 // guardField edits the threshold of the mass-change guard.
-func guardField(current control.Grant, req *control.AllowPool) *field {
-	f := &field{
+func guardField(current control.Grant, req *control.AllowPool) *form.Field {
+	f := &form.Field{
 		Name: "guard", Label: "Mass-change guard", Default: fmt.Sprint(control.DefaultGuardPercent, "%"),
 		Value: fmt.Sprint(cmp.Or(current.GuardPercent, control.DefaultGuardPercent), "%"),
 		Help:  "Warn and pin a restore point when this part of a share's files is lost in a day, or off.",
@@ -74,10 +75,10 @@ func guardField(current control.Grant, req *control.AllowPool) *field {
 	if current.GuardOff {
 		f.Value = off
 	}
-	f.read = func(what, text string) error {
+	f.Read = func(what, text string) error {
 		percent, err := input.PercentOrOff(what, text)
 		switch {
-		case !f.edited:
+		case !f.Edited:
 		case err != nil:
 			return err
 		case percent == 0:
@@ -106,18 +107,18 @@ func clearedLimits(current control.Grant, req control.AllowPool) (cleared []cont
 	return cleared
 }
 
-func (s *Server) denyPool(r *http.Request) (*form, error) {
+func (s *Server) denyPool(r *http.Request) (*form.Form, error) {
 	req := control.DenyPool{Pool: param(r, "pool"), Appliance: param(r, "appliance"), AllMembers: param(r, "all-members") != ""}
 	who := req.Appliance
 	if req.AllMembers {
 		who = "the members without their own access"
 	}
-	return &form{
+	return &form.Form{
 		Title: "Stop accepting copies from " + who + "?", Button: "Deny access", Danger: true,
 		Intro: []string{"Pool " + req.Pool + " refuses new copies at once. The existing ones stay, and you can allow access again."},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.DenyPool(ctx, req)
-			return done("Pool %s no longer accepts copies from %s.", req.Pool, who), err
+			return form.Done("Pool %s no longer accepts copies from %s.", req.Pool, who), err
 		},
 	}, nil
 }

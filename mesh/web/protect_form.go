@@ -9,10 +9,11 @@ import (
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // protectShare creates or extends a policy for some shares, or for all.
-func (s *Server) protectShare(r *http.Request) (*form, error) {
+func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 	names := slices.DeleteFunc(strings.Split(param(r, "share"), "\n"), func(name string) bool { return name == "" })
 	share := cmp.Or(strings.Join(names, ", "), "all shares")
 	req := control.Protect{SetPolicy: control.SetPolicy{Name: param(r, "policy"), Dry: dryRun}, Names: names}
@@ -30,7 +31,7 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	var fields []*field
+	var fields []*form.Field
 	if unused := s.API.Destinations(r.Context()); len(choices.vaults) > 0 || len(unused) > 0 || len(req.To) > 0 {
 		target := protectTargetField(choices, unused, hasPolicy, &req.To)
 		fields = append(fields, target)
@@ -48,9 +49,9 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 		req.Dry = dry
 		return s.API.Protect(ctx, req)
 	}
-	return &form{
+	return &form.Form{
 		Title: "Protect " + share, Button: "Protect", Fields: fields,
-		preview: func(ctx context.Context) ([]control.Fact, error) {
+		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := protect(ctx, dryRun)
 			if err != nil {
 				return nil, err
@@ -58,30 +59,30 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 			facts := slices.Concat([]control.Fact{{Name: "policy", Text: change.Policy.Name}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
 			return append(facts, say.Uncopied(change)...), nil
 		},
-		warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]string, error) {
 			change, err := protect(ctx, dryRun)
 			return s.locale().pruningWarnings(change.Prunes), err
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := protect(ctx, control.Dry{})
-			return leadToSheet(outcome{Notice: "Policy " + change.Policy.Name + " protects " + share, next: policyURL(change.Policy.Name)}, change), err
+			return leadToSheet(form.Outcome{Notice: "Policy " + change.Policy.Name + " protects " + share, Next: policyURL(change.Policy.Name)}, change), err
 		},
 	}, nil
 }
 
 // protectTargetField lets the user name a place. It is needed once there is a vault or a disk, which btrmesh never chooses itself.
-func protectTargetField(choices policyChoices, unused []control.Destination, hasPolicy bool, to *[]string) *field {
-	automatic := option{"", "Let btrmesh choose the appliances"}
+func protectTargetField(choices policyChoices, unused []control.Destination, hasPolicy bool, to *[]string) *form.Field {
+	automatic := form.Option{Value: "", Label: "Let btrmesh choose the appliances"}
 	if hasPolicy {
 		automatic.Label = "The places of the present policy"
 	}
-	options := append([]option{automatic}, choices.placeOptions(*to)...)
+	options := append([]form.Option{automatic}, choices.placeOptions(*to)...)
 	for _, d := range unused {
 		if d.Kind == control.DestinationDisk || (d.Kind == control.DestinationPool && slices.Contains(*to, d.To)) {
 			options = append(options, diskOption(d))
 		}
 	}
-	f := &field{Name: "to", Label: "Copy to", Kind: selectField, Options: options, read: into(to, lines)}
+	f := &form.Field{Name: "to", Label: "Copy to", Kind: form.SelectField, Options: options, Read: form.Into(to, form.Lines)}
 	if proposed := choices.proposedTargets(); len(proposed) > 0 && !hasPolicy {
 		f.Value = proposed[0]
 	}

@@ -15,22 +15,23 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
+	"btrmesh/mesh/web/form"
 )
 
-func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
+func (s *Server) replaceAppliance(r *http.Request) (*form.Form, error) {
 	sources, successors, err := s.replacementOptions(r.Context())
 	var req control.ReplaceAppliance
-	return &form{
+	return &form.Form{
 		Title: "Replace a lost or reinstalled appliance", Button: "Replace", Danger: true,
 		Intro: []string{"Do this on each appliance that exchanged copies with it. You will be asked to confirm."},
-		Fields: []*field{{
-			Name: "lost", Label: "Lost appliance", Kind: selectField, Options: sources, read: into(&req.Appliance, required),
-			Help: "Appliances that have copies here, or receive copies from here.", codes: []string{problem.CodeReplicaNotFound},
+		Fields: []*form.Field{{
+			Name: "lost", Label: "Lost appliance", Kind: form.SelectField, Options: sources, Read: form.Into(&req.Appliance, form.Required),
+			Help: "Appliances that have copies here, or receive copies from here.", Codes: []string{problem.CodeReplicaNotFound},
 		}, {
-			Name: "successor", Label: "Successor", Kind: selectField, Options: successors, read: into(&req.Successor, verbatim),
+			Name: "successor", Label: "Successor", Kind: form.SelectField, Options: successors, Read: form.Into(&req.Successor, form.Verbatim),
 			Help: "If it is not paired yet, you get an invitation for it. It may have the old name.",
 		}},
-		warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]string, error) {
 			check := req
 			check.Dry = dryRun
 			would, err := s.API.ReplaceAppliance(ctx, check)
@@ -39,18 +40,18 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 			}
 			return s.replacementEffects(would), nil
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.ReplaceAppliance(ctx, req)
 			if err == nil && made.Successor == "" {
 				return s.inviteSuccessor(ctx, made)
 			}
 			lost := s.locale().Appliance(made.Appliance)
 			if len(made.Tasks) > 0 {
-				result := done("Replaced %s. Next, let %s accept the copies.", lost, made.Successor)
+				result := form.Done("Replaced %s. Next, let %s accept the copies.", lost, made.Successor)
 				result.Hints = []string{step.RecoverFrom(made.Sender).On(made.Successor).String()}
 				return result, err
 			}
-			return done("Replaced %s. Next, choose Recover on the Places page of %s.", lost, made.Successor), err
+			return form.Done("Replaced %s. Next, choose Recover on the Places page of %s.", lost, made.Successor), err
 		},
 	}, err
 }
@@ -67,17 +68,17 @@ func (s *Server) replacementEffects(would control.Replacement) []string {
 	return effects
 }
 
-func (s *Server) inviteSuccessor(ctx context.Context, removed control.Replacement) (outcome, error) {
+func (s *Server) inviteSuccessor(ctx context.Context, removed control.Replacement) (form.Outcome, error) {
 	made, err := s.API.Invite(ctx, control.CreateInvite{Replaces: removed.ApplianceID})
 	if err != nil {
-		return outcome{}, err
+		return form.Outcome{}, err
 	}
 	return invitation("Removed "+removed.Appliance, made.Code, made.Address,
 		"On its successor, choose “Recover from another appliance”, and paste this invitation within 15 minutes."), nil
 }
 
 // joinAsSuccessor pairs with the appliance that has the copies, and leads to the plan.
-func (s *Server) joinAsSuccessor(r *http.Request) (*form, error) {
+func (s *Server) joinAsSuccessor(r *http.Request) (*form.Form, error) {
 	f, err := s.joinForm(r, func(joined control.Joined) string { return link("/", "do", "recover", "sender", joined.InviterID) })
 	if err != nil {
 		return nil, err
@@ -85,31 +86,31 @@ func (s *Server) joinAsSuccessor(r *http.Request) (*form, error) {
 	f.Title = "Recover from another appliance"
 	f.Button = "Pair and show the plan"
 	f.Intro = []string{"On the other appliance, choose “It is lost” on the overview. That gives you the invitation."}
-	f.Fields = slices.DeleteFunc(f.Fields, func(one *field) bool { return one.Name == "receive_into" })
+	f.Fields = slices.DeleteFunc(f.Fields, func(one *form.Field) bool { return one.Name == "receive_into" })
 	return f, nil
 }
 
 // replacementOptions lists the sources of local replicas, the targets, and the possible successors. The values are
 // IDs, because a successor may have the name of the appliance that it replaces.
-func (s *Server) replacementOptions(ctx context.Context) (sources, successors []option, err error) {
+func (s *Server) replacementOptions(ctx context.Context) (sources, successors []form.Option, err error) {
 	replicas, err := s.API.Replicas(ctx, control.Where{})
 	others, othersErr := s.otherAppliances(ctx)
-	sources, successors = []option{{"", "Choose…"}}, []option{{"", "Not paired yet"}}
+	sources, successors = []form.Option{{Value: "", Label: "Choose…"}}, []form.Option{{Value: "", Label: "Not paired yet"}}
 	for _, r := range replicas {
-		source := option{r.SourceID.String(), r.Source + " (" + r.SourceID.Short() + ")"}
+		source := form.Option{Value: r.SourceID.String(), Label: r.Source + " (" + r.SourceID.Short() + ")"}
 		if r.SourceID != s.API.Me && !slices.Contains(sources, source) {
 			sources = append(sources, source)
 		}
 	}
 	targets, targetsErr := s.API.ReplaceableTargets()
 	for _, target := range targets {
-		source := option{target.ID.String(), target.Name + " (" + target.ID.Short() + ")"}
+		source := form.Option{Value: target.ID.String(), Label: target.Name + " (" + target.ID.Short() + ")"}
 		if !slices.Contains(sources, source) {
 			sources = append(sources, source)
 		}
 	}
 	for _, a := range others {
-		successors = append(successors, option{a.ID, a.Name})
+		successors = append(successors, form.Option{Value: a.ID, Label: a.Name})
 	}
 	return sources, successors, errors.Join(err, othersErr, targetsErr)
 }
@@ -117,42 +118,42 @@ func (s *Server) replacementOptions(ctx context.Context) (sources, successors []
 // adoptionsOf identifies the disks that the user agrees to adopt by submitting a plan.
 func adoptionsOf(p control.RecoveryPlan) string { return fmt.Sprint(p.Adopts) }
 
-func (s *Server) recoverShares(r *http.Request) (*form, error) {
+func (s *Server) recoverShares(r *http.Request) (*form.Form, error) {
 	return s.recoverWith(r, control.RecoveryScope{Disk: param(r, "disk"), Sender: param(r, "sender")})
 }
 
-func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*form, error) {
+func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*form.Form, error) {
 	req := control.Recover{Scope: &scope}
 	fields, err := s.recoveryFields(r.Context(), &req)
-	f := &form{
+	f := &form.Form{
 		Title: "Recover onto " + s.API.Name(), Button: "Recover", Fields: fields,
 		Intro: []string{"This restores the shares of a dead disk or a lost appliance, with their tasks and policies. It overwrites no file."},
 	}
-	f.restore = func(ctx context.Context) (*restorePreview, error) {
+	f.PlanRestore = func(ctx context.Context) (*form.RestorePreview, error) {
 		p, err := s.recoveryPlan(ctx, req)
 		f.Previewed = adoptionsOf(p)
 		preview := s.locale().previewOf(p.Restore, append(say.NewerSnapshots(p), p.Warnings...)...)
 		s.locale().addRecoverySteps(preview, p)
 		return preview, err
 	}
-	f.submit = func(ctx context.Context) (outcome, error) {
+	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		p, err := s.recoveryPlan(ctx, req)
 		if err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
-		req.Scope.Adopt = r.PostFormValue(previewedParam) == adoptionsOf(p)
-		result := done("Recovered the shares. Replication resumes now.")
+		req.Scope.Adopt = r.PostFormValue(form.PreviewedParam) == adoptionsOf(p)
+		result := form.Done("Recovered the shares. Replication resumes now.")
 		switch {
 		case len(p.Shares) > 0:
 		case len(p.Grants) > 0:
-			result = done("This appliance receives the copies of %s again.", p.Grants[0].Appliance)
+			result = form.Done("This appliance receives the copies of %s again.", p.Grants[0].Appliance)
 		case len(p.Adopts) > 0:
-			result = done("The new disk is ready for the failback. No share had to be restored.")
+			result = form.Done("The new disk is ready for the failback. No share had to be restored.")
 		}
-		return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, func(ctx context.Context, j *job) (outcome, error) {
+		return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, func(ctx context.Context, j *job) (form.Outcome, error) {
 			err := s.API.Recover(ctx, req, j.follow)
 			if j.Operation().ReplicationWaits {
-				return done("Recovered the shares."), err
+				return form.Done("Recovered the shares."), err
 			}
 			return result, err
 		})
@@ -161,7 +162,7 @@ func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*for
 }
 
 // addRecoverySteps describes what a recovery does besides restoring the shares in the table.
-func (l locale) addRecoverySteps(preview *restorePreview, p control.RecoveryPlan) {
+func (l locale) addRecoverySteps(preview *form.RestorePreview, p control.RecoveryPlan) {
 	var present, copied []control.RecoveredShare
 	for _, share := range p.Shares {
 		switch {
@@ -200,10 +201,10 @@ func (l locale) addRecoverySteps(preview *restorePreview, p control.RecoveryPlan
 // describeRule states everything that a policy does, because it comes from another machine's records.
 func (l locale) describeRule(p control.Policy) string {
 	shown := l.showPolicy(p)
-	sentences := []string{shown.Selection, shown.Targets + ", " + l.Every(p.TaskSettings), "Each copy keeps " + describeKeep(p.KeepTarget)}
+	sentences := []string{shown.Selection, shown.Targets + ", " + l.Every(p.TaskSettings), "Each copy keeps " + form.DescribeKeep(p.KeepTarget)}
 	usual := describeSettings(defaultSettings(false), false)
 	for _, setting := range describeSettings(p.TaskSettings, false) {
-		if !slices.Contains(usual, setting) && setting.Text != describeKeep(p.KeepTarget) {
+		if !slices.Contains(usual, setting) && setting.Text != form.DescribeKeep(p.KeepTarget) {
 			sentences = append(sentences, setting.Name+": "+setting.Text)
 		}
 	}
@@ -213,14 +214,14 @@ func (l locale) describeRule(p control.Policy) string {
 	return strings.Join(sentences, ". ") + "."
 }
 
-func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*field, error) {
+func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*form.Field, error) {
 	pools, err := withoutVaults(s.API.LocalPools(ctx))
-	return withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, &field{
-		Name: "pool", Label: "Pool", Kind: selectField, Options: s.poolOptions("Automatic", pools),
-		Help: "Used if no pool here has the name of a share's old pool.", read: into(&req.Pool, verbatim),
-	}, &field{
-		Name: sharesParam, Label: "Only these shares", Kind: linesField, Advanced: true, read: into(&req.Scope.Shares, lines),
-		Help: "One on each line, the most urgent first.", codes: []string{problem.CodeShareNotFound},
+	return withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, &form.Field{
+		Name: "pool", Label: "Pool", Kind: form.SelectField, Options: s.poolOptions("Automatic", pools),
+		Help: "Used if no pool here has the name of a share's old pool.", Read: form.Into(&req.Pool, form.Verbatim),
+	}, &form.Field{
+		Name: form.SharesParam, Label: "Only these shares", Kind: form.LinesField, Advanced: true, Read: form.Into(&req.Scope.Shares, form.Lines),
+		Help: "One on each line, the most urgent first.", Codes: []string{problem.CodeShareNotFound},
 	}), err
 }
 
@@ -244,62 +245,62 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 }
 
 // recoverFromDisk asks for a backup disk, and leads to the plan, or to the form for the key of its vault.
-func (s *Server) recoverFromDisk(*http.Request) (*form, error) {
+func (s *Server) recoverFromDisk(*http.Request) (*form.Form, error) {
 	var dir string
-	return &form{
+	return &form.Form{
 		Title: "Recover from a backup disk", Button: "Show the plan",
 		Intro: []string{"Mount the disk to which the lost appliance sent its copies. The recovery takes the disk over."},
-		Fields: []*field{{
-			Name: "location", Label: "Mount point", Help: "For example /mnt/usb.", read: into(&dir, required),
+		Fields: []*form.Field{{
+			Name: "location", Label: "Mount point", Help: "For example /mnt/usb.", Read: form.Into(&dir, form.Required),
 		}},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			found, err := s.API.DiskContents(ctx, dir)
 			if err != nil {
-				return outcome{}, err
+				return form.Outcome{}, err
 			}
 			if found.Pool == nil && len(found.Vaults) > 0 {
-				return outcome{next: link("/", "do", "recover-vault", "location", dir)}, nil
+				return form.Outcome{Next: link("/", "do", "recover-vault", "location", dir)}, nil
 			}
-			return outcome{next: link("/", "do", "recover", "disk", dir)}, nil
+			return form.Outcome{Next: link("/", "do", "recover", "disk", dir)}, nil
 		},
 	}, nil
 }
 
-func (s *Server) testRecovery(r *http.Request) (*form, error) {
+func (s *Server) testRecovery(r *http.Request) (*form.Form, error) {
 	req := control.Recover{Scope: &control.RecoveryScope{Place: param(r, "place")}}
 	fields, err := s.recoveryFields(r.Context(), &req)
 	a := &vaultAccess{isOptional: true}
-	foreign := slices.Concat(a.locationFields(), []*field{keyField("", into(&a.Key, trimmed))}, a.credentialFields())
+	foreign := slices.Concat(a.locationFields(), []*form.Field{keyField("", form.Into(&a.Key, form.Trimmed))}, a.credentialFields())
 	foreign[0].Help = "Only to test the vault or backup disk of another appliance. It is not taken over."
 	for _, one := range foreign {
 		one.Advanced = true
 	}
-	return &form{
+	return &form.Form{
 		Title:  "Test a recovery" + say.Prefixed(" from ", s.locale().Target(req.Scope.Place)),
 		Button: "Start the test", Fields: append(fields, foreign...),
 		Intro: []string{
 			"This restores every share from each place, one at a time, and discards it. Nothing else changes.",
 			"It transfers all data, and needs free space for the largest share.",
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			found, err := s.API.DiskContents(ctx, a.Location)
 			if err != nil {
-				return outcome{}, err
+				return form.Outcome{}, err
 			}
 			if found.Source(a.Key != "") == ondisk.FromPool {
 				req.Scope.Disk = a.Location
 			} else if a.Location != "" {
 				req.Scope.Vault = new(a.request())
 			}
-			return s.jobs.runAs(ctx, &job{Title: "Testing a recovery"}, func(ctx context.Context, j *job) (outcome, error) {
+			return s.jobs.runAs(ctx, &job{Title: "Testing a recovery"}, func(ctx context.Context, j *job) (form.Outcome, error) {
 				return s.runRecoveryTest(ctx, j, req)
 			})
 		},
 	}, err
 }
 
-func (s *Server) runRecoveryTest(ctx context.Context, j *job, req control.Recover) (outcome, error) {
-	result := done("The recovery test has passed.")
+func (s *Server) runRecoveryTest(ctx context.Context, j *job, req control.Recover) (form.Outcome, error) {
+	result := form.Done("The recovery test has passed.")
 	err := s.API.TestRecovery(ctx, req, func(test control.RecoveryTest) error {
 		for _, place := range test.Places {
 			result.Details = slices.Concat(result.Details, []string{s.style().TestedPlace(place)}, place.Failures)

@@ -6,36 +6,37 @@ import (
 	"net/http"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 // These forms are offered only as remedies.
 
-func (s *Server) keepAppliance(r *http.Request) (*form, error) {
+func (s *Server) keepAppliance(r *http.Request) (*form.Form, error) {
 	req := control.KeepAppliance{Appliance: param(r, "appliance")}
 	would, err := s.API.KeepAppliance(r.Context(), control.KeepAppliance{Appliance: req.Appliance, Dry: dryRun})
 	if err != nil {
 		return nil, err
 	}
-	return &form{
+	return &form.Form{
 		Title: "Keep " + would.Appliance + " in the mesh?", Button: "Keep", Intro: s.plannedEffect(would.Plan),
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.KeepAppliance(ctx, req)
-			return done("Kept %s.", would.Appliance), err
+			return form.Done("Kept %s.", would.Appliance), err
 		},
 	}, nil
 }
 
-func (s *Server) adoptPool(r *http.Request) (*form, error) {
+func (s *Server) adoptPool(r *http.Request) (*form.Form, error) {
 	req := control.AdoptPool{Pool: param(r, "pool"), Copied: param(r, "copied") != ""}
 	would, err := s.API.AdoptPool(r.Context(), control.AdoptPool{Pool: req.Pool, Copied: req.Copied, Dry: dryRun})
 	if err != nil {
 		return nil, err
 	}
-	f := &form{
+	f := &form.Form{
 		Title: "Use the present disk as pool " + req.Pool + "?", Button: "Use this disk", Intro: s.plannedEffect(would.Plan),
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.AdoptPool(ctx, req)
-			result := done("The disk is now pool %s.", req.Pool)
+			result := form.Done("The disk is now pool %s.", req.Pool)
 			for _, share := range cmp.Or(made.Move, &control.DiskMove{}).Shares {
 				if share.Problem != "" {
 					result.Details = append(result.Details, share.Share+" does not continue: "+share.Problem)
@@ -46,14 +47,14 @@ func (s *Server) adoptPool(r *http.Request) (*form, error) {
 		},
 	}
 	if would.Move != nil {
-		f.preview = func(context.Context) ([]control.Fact, error) {
+		f.DryRun = func(context.Context) ([]control.Fact, error) {
 			return withoutHints(s.style().DiskMove(*would.Move)), nil
 		}
 	}
 	return f, nil
 }
 
-func (s *Server) forgetPool(r *http.Request) (*form, error) {
+func (s *Server) forgetPool(r *http.Request) (*form.Form, error) {
 	pool := param(r, "pool")
 	isLost := param(r, "lost") != ""
 	would, err := s.API.ForgetPool(r.Context(), control.ForgetPool{Pool: pool, Lost: isLost, Dry: dryRun})
@@ -64,16 +65,16 @@ func (s *Server) forgetPool(r *http.Request) (*form, error) {
 	if would.Warning != "" {
 		intro = append(intro, sentence(would.Warning))
 	}
-	return &form{
-		Title: "Forget the disk of pool " + pool + "?", Button: "Forget the disk", Danger: true, Intro: intro, Fields: []*field{confirmation(pool)},
-		submit: func(ctx context.Context) (outcome, error) {
+	return &form.Form{
+		Title: "Forget the disk of pool " + pool + "?", Button: "Forget the disk", Danger: true, Intro: intro, Fields: []*form.Field{form.Confirmation(pool)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.ForgetPool(ctx, control.ForgetPool{Pool: pool, Lost: isLost})
-			return done("Forgot pool %s.", pool), err
+			return form.Done("Forgot pool %s.", pool), err
 		},
 	}, nil
 }
 
-func (s *Server) forgetAppliance(r *http.Request) (*form, error) {
+func (s *Server) forgetAppliance(r *http.Request) (*form.Form, error) {
 	req := control.RemoveAppliance{Appliance: param(r, "appliance"), Lost: true, Forget: true}
 	preview := req
 	preview.Dry = dryRun
@@ -81,13 +82,13 @@ func (s *Server) forgetAppliance(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &form{
+	return &form.Form{
 		Title: "Forget " + would.Appliance + "?", Button: "Forget the appliance", Danger: true,
 		Intro:  append(s.plannedFacts(would.Plan), "To rejoin the mesh, it needs a new identity and a new invitation."),
-		Fields: []*field{confirmation(would.Appliance)},
-		submit: func(ctx context.Context) (outcome, error) {
+		Fields: []*form.Field{form.Confirmation(would.Appliance)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RemoveAppliance(ctx, req)
-			return done("Forgot %s.", would.Appliance), err
+			return form.Done("Forgot %s.", would.Appliance), err
 		},
 	}, nil
 }
@@ -112,7 +113,7 @@ func (s *Server) plannedEffect(plan *control.Plan) []string {
 	return []string{"This will " + s.plain(plan.Would) + "."}
 }
 
-func (s *Server) acknowledgeNewerWork(r *http.Request) (*form, error) {
+func (s *Server) acknowledgeNewerWork(r *http.Request) (*form.Form, error) {
 	req := control.Acknowledge{From: param(r, "from"), NewerWork: true}
 	trial := req
 	trial.Dry = dryRun
@@ -120,7 +121,7 @@ func (s *Server) acknowledgeNewerWork(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := button("Give up the newer work", s.API.Acknowledge, req)
+	f := form.OneButton("Give up the newer work", s.API.Acknowledge, req)
 	f.Danger = true
 	f.Intro = append(s.plannedEffect(would.Plan), "Restore it first if you need it, because retention may then delete it.")
 	return f, nil

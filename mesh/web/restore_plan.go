@@ -8,30 +8,17 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
-// restorePreview is the plan of a restore as a form shows it.
-type restorePreview struct {
-	Rows     []restoreRow
-	Steps    []string // sentences below the table
-	Cautions []string // hints
-	IsFolded bool     // the form lists the shares already, and no row needs attention
-}
-
-// restoreRow is one share or nested subvolume.
-type restoreRow struct {
-	Share, AsOf, From, Size, Action string
-	IsDoubtful                      bool
-}
-
 // previewOf describes a plan, which may be nil. Empty warnings are left out.
-func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *restorePreview {
-	p := &restorePreview{Cautions: seq.Filter(warnings, func(w string) bool { return w != "" })}
+func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *form.RestorePreview {
+	p := &form.RestorePreview{Cautions: seq.Filter(warnings, func(w string) bool { return w != "" })}
 	if plan == nil {
 		return p
 	}
 	for _, part := range plan.Parts {
-		row := restoreRow{Share: part.Share, Action: capital(say.PartAction(part))}
+		row := form.RestoreRow{Share: part.Share, Action: say.Capital(say.PartAction(part))}
 		row.IsDoubtful = part.Alarm || part.Damage || part.NewerWork || part.Action == control.PartMissing || part.Gap == control.GapPaused
 		if appliance, pool, found := strings.Cut(part.From, ":"); found {
 			row.From = l.Place(appliance, pool)

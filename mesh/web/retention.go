@@ -18,7 +18,7 @@ const maxNamedPoints = 5
 
 // retentionFacts says how often a task runs and what it keeps once it has run for long enough.
 func (l locale) retentionFacts(settings task.Settings, localOnly bool) []control.Fact {
-	facts := []control.Fact{{Name: "schedule", Text: capital(l.Every(settings)) + ", if something changed"}}
+	facts := []control.Fact{{Name: "schedule", Text: say.Capital(l.Every(settings)) + ", if something changed"}}
 	if !localOnly {
 		facts = append(facts, control.Fact{Name: "kept in each copy", Text: l.outlook(settings.KeepTarget, settings)})
 	}
@@ -142,7 +142,7 @@ func (l locale) pruningTotal(p control.Pruning) string {
 	} else if *p.Target > 0 {
 		places = append(places, l.Count(*p.Target, "restore point")+" in the copies")
 	}
-	return capital(strings.Join(places, " and "))
+	return say.Capital(strings.Join(places, " and "))
 }
 
 // pruningWarnings returns a warning if a change of retention may delete restore points. p may be nil.

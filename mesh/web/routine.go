@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // routineLimit returns the largest loss that raises no alarm because the owner has called it normal, or zero.
@@ -22,17 +23,17 @@ func (of subject) routineLimit() (limit int64) {
 	return limit
 }
 
-func (s *Server) declareRoutine(r *http.Request) (*form, error) {
+func (s *Server) declareRoutine(r *http.Request) (*form.Form, error) {
 	req := acknowledgementOf(r)
 	req.Routine = true
 	if len(req.Shares) == 0 {
 		return nil, problem.Usage("this link names no share.")
 	}
 	which := strings.Join(req.Shares, ", ")
-	return &form{
+	return &form.Form{
 		Title: "Are such changes normal for " + which + "?", Button: "Treat them as normal",
 		Intro: []string{"Do this if you often empty or rewrite much of the share, as with a folder for scans or a database."},
-		explain: func(ctx context.Context) (*consequences, error) {
+		Explain: func(ctx context.Context) (*form.Consequences, error) {
 			trial := req
 			trial.Dry = dryRun
 			would, err := s.API.Acknowledge(ctx, trial)
@@ -41,9 +42,9 @@ func (s *Server) declareRoutine(r *http.Request) (*form, error) {
 			}
 			return s.routinePlan(would), nil
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.Acknowledge(ctx, req)
-			result := done("%s now treats such changes in %s as normal.", s.API.Name(), which)
+			result := form.Done("%s now treats such changes in %s as normal.", s.API.Name(), which)
 			for _, routine := range made.Routines {
 				result.Files = append(result.Files, say.Routine(routine))
 				for _, hint := range routine.Next {
@@ -55,8 +56,8 @@ func (s *Server) declareRoutine(r *http.Request) (*form, error) {
 	}, nil
 }
 
-func (s *Server) routinePlan(would control.Acknowledged) *consequences {
-	plan := &consequences{Undo: "Choose Warn again on the page of the share."}
+func (s *Server) routinePlan(would control.Acknowledged) *form.Consequences {
+	plan := &form.Consequences{Undo: "Choose Warn again on the page of the share."}
 	if len(would.Shares) > 0 {
 		plan.Changes = []string{s.endedWarnings(would)}
 		plan.Kept = []string{keptAfterAcknowledgement}
@@ -68,19 +69,19 @@ func (s *Server) routinePlan(would control.Acknowledged) *consequences {
 	if slices.ContainsFunc(would.Routines, func(r control.Routine) bool { return len(r.Next) > 0 }) {
 		plan.Kept = append(plan.Kept, "Each target keeps warning until you give it the same answer. The next page leads there.")
 	}
-	plan.identity = plan.Changes
+	plan.Identity = plan.Changes
 	return plan
 }
 
-func (s *Server) endRoutine(r *http.Request) (*form, error) {
+func (s *Server) endRoutine(r *http.Request) (*form.Form, error) {
 	of, err := s.routineOwner(r.Context(), param(r, "replica"))
 	if err != nil {
 		return nil, err
 	}
 	req := control.SetGuard{Replica: of.Address, Guard: control.GuardDefault}
-	return &form{
+	return &form.Form{
 		Title: "Warn again about mass changes in " + of.Share + "?", Button: "Warn again",
-		explain: func(ctx context.Context) (*consequences, error) {
+		Explain: func(ctx context.Context) (*form.Consequences, error) {
 			would, err := s.API.SetGuard(ctx, control.SetGuard{Replica: req.Replica, Guard: req.Guard, Dry: dryRun})
 			if err != nil {
 				return nil, err
@@ -92,14 +93,14 @@ func (s *Server) endRoutine(r *http.Request) (*form, error) {
 			if setting := of.guardSetting(); setting != "" {
 				changes = append(changes, "Its mass-change guard, which is now set to "+setting+", returns to the default.")
 			}
-			return &consequences{
+			return &form.Consequences{
 				Changes: changes, Kept: []string{"All restore points and pins.", "The answers that you gave on other appliances."},
-				Undo: "At the next warning, choose “This is normal for this share”.", identity: changes,
+				Undo: "At the next warning, choose “This is normal for this share”.", Identity: changes,
 			}, nil
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.SetGuard(ctx, req)
-			return done("%s warns about every mass change in %s again.", s.API.Name(), of.Share), err
+			return form.Done("%s warns about every mass change in %s again.", s.API.Name(), of.Share), err
 		},
 	}, nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state"
 )
 
@@ -28,10 +29,10 @@ type session struct {
 	name       string                         // login method and client address, for the log
 	used       time.Time                      // time of the last request; guarded by sessions.mu
 	saved      time.Time                      // the stored value of used; guarded by sessions.mu
-	outcome    atomic.Pointer[outcome]        // result of the last action, shown once
+	outcome    atomic.Pointer[form.Outcome]   // result of the last action, shown once
 	invite     atomic.Pointer[control.Invite] // last invite created, including its code; may be nil
-	secrets    atomic.Pointer[keptSecrets]    // may be nil
-	renderings singleflight.Group             // shares page renderings between tabs
+	secrets    form.Secrets
+	renderings singleflight.Group // shares page renderings between tabs
 }
 
 // cookieHash identifies a session. Only the browser keeps the cookie itself.

@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+
+	"btrmesh/mesh/web/form"
 )
 
 // Settings is the [web] table of the configuration file. The zero value selects the defaults.
@@ -35,7 +37,7 @@ func (c Settings) loadCertificate() (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-func (c Settings) hosts() []string { return splitWords(c.Hosts) }
+func (c Settings) hosts() []string { return form.SplitWords(c.Hosts) }
 
 // hostName removes the port, IPv6 brackets and a final dot from host.
 func hostName(host string) string {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state"
 )
 
@@ -130,30 +131,30 @@ func (s *Server) setup(r *http.Request) (any, error) {
 }
 
 // inSetup makes a form return to the set-up, and records that the set-up is in use.
-func (s *Server) inSetup(f *form) {
-	submit := f.submit
-	f.submit = func(ctx context.Context) (outcome, error) {
+func (s *Server) inSetup(f *form.Form) {
+	submit := f.Submit
+	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		if err := s.change(func(p *state.Page) { p.SetupStarted = true }); err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
 		result, err := submit(ctx)
-		if !result.leadsOn {
-			result.next = setupPath
+		if !result.LeadsOn {
+			result.Next = setupPath
 		}
 		return result, err
 	}
 }
 
 // skipStep skips one step of the set-up, or all that remain.
-func (s *Server) skipStep(r *http.Request) (*form, error) {
+func (s *Server) skipStep(r *http.Request) (*form.Form, error) {
 	names := stepNames
 	if name := stepName(param(r, "step")); slices.Contains(stepNames, name) {
 		names = []stepName{name}
 	} else if name != "" {
 		return nil, problem.Usage("unknown step %q.", shell.Plain(string(name)))
 	}
-	return &form{Title: "Skip the set-up", Button: "Skip", submit: func(context.Context) (outcome, error) {
-		return outcome{}, s.change(func(p *state.Page) {
+	return &form.Form{Title: "Skip the set-up", Button: "Skip", Submit: func(context.Context) (form.Outcome, error) {
+		return form.Outcome{}, s.change(func(p *state.Page) {
 			for _, name := range names {
 				if !slices.Contains(p.SetupSkipped, string(name)) {
 					p.SetupSkipped = append(p.SetupSkipped, string(name))

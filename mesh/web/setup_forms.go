@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 // roomiestPool returns the name of the usable pool with the most free space, or "".
@@ -23,7 +24,7 @@ func roomiestPool(pools []control.Pool) string {
 }
 
 // acceptCopies lets another appliance store its copies in a local pool.
-func (s *Server) acceptCopies(r *http.Request) (*form, error) {
+func (s *Server) acceptCopies(r *http.Request) (*form.Form, error) {
 	others, err := s.otherAppliances(r.Context())
 	if err != nil {
 		return nil, err
@@ -33,39 +34,39 @@ func (s *Server) acceptCopies(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	var req control.AllowPool
-	source := &field{
-		Name: "appliance", Label: "Accept copies from", Kind: selectField, read: into(&req.Appliance, required),
-		codes: []string{problem.CodeApplianceNotFound},
+	source := &form.Field{
+		Name: "appliance", Label: "Accept copies from", Kind: form.SelectField, Read: form.Into(&req.Appliance, form.Required),
+		Codes: []string{problem.CodeApplianceNotFound},
 	}
 	for _, a := range others {
-		source.Options = append(source.Options, option{a.Name, a.Name})
+		source.Options = append(source.Options, form.Option{Value: a.Name, Label: a.Name})
 	}
-	pool := &field{
-		Name: "pool", Label: "Keep them in pool", Kind: selectField, Options: s.poolOptions("", pools)[1:], Value: roomiestPool(pools),
-		Help: "You can set a quota later, under Pools.", read: into(&req.Pool, required),
-		codes: []string{problem.CodePoolNotFound, problem.CodePoolAbsent},
+	pool := &form.Field{
+		Name: "pool", Label: "Keep them in pool", Kind: form.SelectField, Options: s.poolOptions("", pools)[1:], Value: roomiestPool(pools),
+		Help: "You can set a quota later, under Pools.", Read: form.Into(&req.Pool, form.Required),
+		Codes: []string{problem.CodePoolNotFound, problem.CodePoolAbsent},
 	}
-	return &form{
-		Title: "Accept copies on " + s.API.Name(), Button: "Accept copies", Fields: []*field{source, pool},
+	return &form.Form{
+		Title: "Accept copies on " + s.API.Name(), Button: "Accept copies", Fields: []*form.Field{source, pool},
 		Intro: []string{"The other appliance can then store copies here. It cannot read or change your shares."},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.AllowPool(ctx, req)
-			return done("Pool %s accepts copies from %s.", req.Pool, req.Appliance), err
+			return form.Done("Pool %s accepts copies from %s.", req.Pool, req.Appliance), err
 		},
 	}, nil
 }
 
 // testRestore restores one file from a copy and compares it with the original.
-func (s *Server) testRestore(r *http.Request) (*form, error) {
+func (s *Server) testRestore(r *http.Request) (*form.Form, error) {
 	shares, err := s.API.Shares(r.Context(), control.Where{})
 	if err != nil {
 		return nil, err
 	}
 	var req fileapi.TestRestore
-	share := &field{Name: "from-share", Label: "Share", Kind: selectField, Options: []option{{"", "Any share"}}, read: into(&req.Path, verbatim)}
+	share := &form.Field{Name: "from-share", Label: "Share", Kind: form.SelectField, Options: []form.Option{{Value: "", Label: "Any share"}}, Read: form.Into(&req.Path, form.Verbatim)}
 	for _, one := range shares {
 		if len(one.ReplicatesTo) > 0 {
-			share.Options = append(share.Options, option{shell.EscapePath(one.Pool + ":" + one.Name), one.Name})
+			share.Options = append(share.Options, form.Option{Value: shell.EscapePath(one.Pool + ":" + one.Name), Label: one.Name})
 		}
 	}
 	var planned control.RestoreTest
@@ -74,19 +75,21 @@ func (s *Server) testRestore(r *http.Request) (*form, error) {
 		planned, err = s.API.TestRestore(ctx, req)
 		return err
 	}
-	restore := func(ctx context.Context, _ *job) (outcome, error) {
+	restore := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		test, err := s.API.TestRestore(ctx, fileapi.TestRestore{Path: planned.Path})
 		if err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
-		return outcome{Notice: "The restored file matches the original", Details: []string{"You can delete " + test.To + "."}}, nil
+		return form.Outcome{Notice: "The restored file matches the original", Details: []string{"You can delete " + test.To + "."}}, nil
 	}
-	f := &form{
-		Title: "Restore a test file", Button: "Restore and compare", Fields: []*field{share},
-		Intro:  []string{"This fetches one small file from its copy, saves it under a new name and compares it with the original. Nothing is overwritten."},
-		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Restoring a test file", restore) },
+	f := &form.Form{
+		Title: "Restore a test file", Button: "Restore and compare", Fields: []*form.Field{share},
+		Intro: []string{"This fetches one small file from its copy, saves it under a new name and compares it with the original. Nothing is overwritten."},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return s.jobs.run(ctx, "Restoring a test file", restore)
+		},
 	}
-	f.preview = func(ctx context.Context) ([]control.Fact, error) {
+	f.DryRun = func(ctx context.Context) ([]control.Fact, error) {
 		if err := plan(ctx); err != nil {
 			return nil, err
 		}
@@ -98,8 +101,8 @@ func (s *Server) testRestore(r *http.Request) (*form, error) {
 			{Name: "saved as", Text: planned.To},
 		}, nil
 	}
-	f.warn = func(ctx context.Context) ([]string, error) {
-		if err := plan(ctx); err != nil || planned.To == r.PostFormValue(previewedParam) {
+	f.Warn = func(ctx context.Context) ([]string, error) {
+		if err := plan(ctx); err != nil || planned.To == r.PostFormValue(form.PreviewedParam) {
 			return nil, err
 		}
 		return []string{"the test would write " + planned.To + ", which the preview did not show."}, nil

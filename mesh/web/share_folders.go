@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // sizesParam selects the folder whose largest subfolders the page of a share shows.
@@ -77,19 +78,19 @@ func (s *Server) foldersOf(of subject, places []sharePlace, folder string) *fold
 	return card
 }
 
-func (s *Server) measureFolders(r *http.Request) (*form, error) {
+func (s *Server) measureFolders(r *http.Request) (*form.Form, error) {
 	req := control.MeasureFolders{Share: param(r, "share"), Folder: param(r, sizesParam)}
 	name := path.Join(req.Share, req.Folder)
-	measure := func(ctx context.Context, j *job) (outcome, error) {
+	measure := func(ctx context.Context, j *job) (form.Outcome, error) {
 		err := s.API.MeasureFolders(ctx, req, func(sizes control.FolderSizes) error {
 			return j.follow(control.Operation{Step: s.locale().Count(sizes.Total.Files, "file"), DoneBytes: sizes.Total.Bytes})
 		})
-		return outcome{Notice: "Measured the folders of " + name}, err
+		return form.Outcome{Notice: "Measured the folders of " + name}, err
 	}
-	return &form{Title: "Find the largest folders of " + name, Button: "Measure", submit: func(ctx context.Context) (outcome, error) {
+	return &form.Form{Title: "Find the largest folders of " + name, Button: "Measure", Submit: func(ctx context.Context) (form.Outcome, error) {
 		result, err := s.jobs.run(ctx, "Measuring the folders of "+name, measure)
 		if hasEnded := result.Notice != ""; hasEnded { // otherwise the progress is at the top of the page
-			result.next = link(shareURL(req.Share), sizesParam, req.Folder) + "#folders"
+			result.Next = link(shareURL(req.Share), sizesParam, req.Folder) + "#folders"
 		}
 		return result, err
 	}}, nil

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // placeColumn is a pool that holds copies.
@@ -33,7 +34,7 @@ var problemWords = map[string]string{
 
 // problemOf returns the badge of a share that is not safe.
 func problemOf(p control.Protection) (word string, t tone) {
-	word = cmp.Or(problemWords[p.State], capital(strings.ReplaceAll(p.State, "_", " ")))
+	word = cmp.Or(problemWords[p.State], say.Capital(strings.ReplaceAll(p.State, "_", " ")))
 	lacksPart := len(p.Omits) > 0 || slices.ContainsFunc(p.Copies, func(c control.Copy) bool { return c.State == control.CopyIncomplete })
 	if p.State == "incomplete" && !lacksPart { // its copies are whole, and a nested subvolume has a problem of its own
 		word = "Partly at risk"
@@ -60,7 +61,7 @@ func (l locale) copyCellOf(c control.Copy) copyCell {
 		cell.Text = vaultStanding(control.VaultUnconfirmed).Word
 	case c.State != control.CopyIntact:
 		cell.Tone = bad
-		cell.Text = capital(c.State)
+		cell.Text = say.Capital(c.State)
 	case c.Stopped:
 		cell.Tone = idle
 		cell.Text = "Stopped, as of " + age
@@ -88,7 +89,7 @@ func (l locale) missingCopyCell(column placeColumn, t control.Task) copyCell {
 		}
 		return copyCell{column, place, busy, "Copying"}
 	case t.State == control.StateFailed || t.State == control.StateRefused:
-		return copyCell{column, place, bad, capital(string(t.State))}
+		return copyCell{column, place, bad, say.Capital(string(t.State))}
 	default:
 		return copyCell{column, place, idle, "No copy yet"}
 	}

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/timeline"
 )
 
@@ -138,7 +139,7 @@ func slotOf(points restorePoints, files fileBrowser, period timeline.Period, slo
 	shown := timelineSlot{Slot: slot, Label: points.Local(newest.TakenAt).Format(format)}
 	if slot.First == slot.Last {
 		shown.URL = files.timeURL(newest.Name)
-		shown.Title = strings.Join(append([]string{capital(newest.When), newest.Summary}, newest.Notes...), ". ")
+		shown.Title = strings.Join(append([]string{say.Capital(newest.When), newest.Summary}, newest.Notes...), ". ")
 		return shown
 	}
 	shown.URL = link("/snapshots", "share", points.of.Address, "from", oldest.Name, "to", newest.Name)

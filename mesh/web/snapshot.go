@@ -66,7 +66,7 @@ func (points restorePoints) at(i int) restorePoint {
 	}
 	if missing := missingEverywhere(snap.Copies); len(missing) > 0 {
 		p.Badges = append(p.Badges, standing{warn, "Partial"})
-		p.Notes = append(p.Notes, capital(say.LacksParts(missing)))
+		p.Notes = append(p.Notes, say.Capital(say.LacksParts(missing)))
 	}
 	return p
 }

@@ -12,24 +12,26 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // snapshotField offers a choice of snapshots by their local time.
-func (s *Server) snapshotField(snapshots []control.Snapshot, to *string) *field {
-	f := &field{
-		Name: "snapshot", Label: "Restore point", Kind: selectField, read: into(to, verbatim),
-		codes: []string{problem.CodeSnapshotNotFound},
+func (s *Server) snapshotField(snapshots []control.Snapshot, to *string) *form.Field {
+	f := &form.Field{
+		Name: "snapshot", Label: "Restore point", Kind: form.SelectField, Read: form.Into(to, form.Verbatim),
+		Codes: []string{problem.CodeSnapshotNotFound},
 	}
 	l := s.locale()
 	for i, snap := range snapshots {
-		label := capital(l.whenAmong(len(snapshots), i, func(i int) time.Time { return snapshots[i].TakenAt }))
+		label := say.Capital(l.whenAmong(len(snapshots), i, func(i int) time.Time { return snapshots[i].TakenAt }))
 		switch pins := guardPins(snap); {
 		case slices.ContainsFunc(pins, func(pin control.Pin) bool { return !pin.Routine }):
 			label += " (before a mass change)"
 		case len(pins) > 0:
 			label += " (before a routine change)"
 		}
-		f.Options = append(f.Options, option{snap.Name, label})
+		f.Options = append(f.Options, form.Option{Value: snap.Name, Label: label})
 	}
 	return f
 }
@@ -53,27 +55,27 @@ func (s *Server) describeSnapshot(r *http.Request) (string, error) {
 	return "", cmp.Or[error](err, problem.Errorf(problem.CodeSnapshotNotFound, "the restore point %q no longer exists.", name))
 }
 
-func pinFields(terms *control.PinTerms) []*field {
-	return []*field{
+func pinFields(terms *control.PinTerms) []*form.Field {
+	return []*form.Field{
 		{
 			Name: "for", Label: "Pin expires after", Default: "off", Help: "For example 30d or 6mo.",
-			read: into(&terms.ForSeconds, input.SecondsOrOff),
+			Read: form.Into(&terms.ForSeconds, input.SecondsOrOff),
 		},
-		{Name: "note", Label: "Note on the pin", read: into(&terms.Note, trimmed)},
+		{Name: "note", Label: "Note on the pin", Read: form.Into(&terms.Note, form.Trimmed)},
 	}
 }
 
-func (s *Server) createSnapshot(r *http.Request) (*form, error) {
+func (s *Server) createSnapshot(r *http.Request) (*form.Form, error) {
 	of, err := s.subjectNamed(r.Context(), param(r, "share"))
 	if err != nil {
 		return nil, err
 	}
 	req := control.CreateSnapshot{Share: of.Address}
-	return &form{
+	return &form.Form{
 		Title: "Take a snapshot of " + of.Share, Button: "Take snapshot",
 		Intro:  []string{"This adds a restore point now and starts copying it."},
-		Fields: append([]*field{checkbox("pin", "Pin it, so that it is not deleted automatically", &req.Pin)}, pinFields(&req.PinTerms)...),
-		submit: func(ctx context.Context) (outcome, error) {
+		Fields: append([]*form.Field{form.Checkbox("pin", "Pin it, so that it is not deleted automatically", &req.Pin)}, pinFields(&req.PinTerms)...),
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.CreateSnapshot(ctx, req)
 			if change.Unchanged {
 				return pinOutcome("The share has not changed since its newest restore point", change), err
@@ -84,8 +86,8 @@ func (s *Server) createSnapshot(r *http.Request) (*form, error) {
 }
 
 // pinOutcome says which copies of a snapshot are pinned, and offers to pin the others.
-func pinOutcome(notice string, change control.SnapshotChange) outcome {
-	result := outcome{Notice: notice, Details: change.Warnings, Hints: change.Hints}
+func pinOutcome(notice string, change control.SnapshotChange) form.Outcome {
+	result := form.Outcome{Notice: notice, Details: change.Warnings, Hints: change.Hints}
 	for _, place := range change.PinnedIn {
 		result.Details = append(result.Details, "Its copy in "+place+" is pinned too.")
 	}
@@ -95,45 +97,45 @@ func pinOutcome(notice string, change control.SnapshotChange) outcome {
 	return result
 }
 
-func (s *Server) pinSnapshot(r *http.Request) (*form, error) {
+func (s *Server) pinSnapshot(r *http.Request) (*form.Form, error) {
 	what, err := s.describeSnapshot(r)
 	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot"), WithCopies: true}
-	return &form{
+	return &form.Form{
 		Title: "Pin " + what, Button: "Pin", Fields: pinFields(&req.PinTerms),
 		Intro: []string{"A pinned restore point is not deleted automatically. Other appliances need a pin of their own."},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.PinSnapshot(ctx, req)
 			return pinOutcome("Pinned "+what, change), err
 		},
 	}, err
 }
 
-func (s *Server) unpinSnapshot(r *http.Request) (*form, error) {
+func (s *Server) unpinSnapshot(r *http.Request) (*form.Form, error) {
 	what, err := s.describeSnapshot(r)
 	req := control.UnpinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
-	return &form{
+	return &form.Form{
 		Title: "Unpin " + what + "?", Button: "Unpin",
 		Intro: []string{"It may then be deleted automatically. Until then, you can pin it again."},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.UnpinSnapshot(ctx, req)
-			return outcome{Notice: "Unpinned " + what, Details: change.Warnings, Hints: change.Hints}, err
+			return form.Outcome{Notice: "Unpinned " + what, Details: change.Warnings, Hints: change.Hints}, err
 		},
 	}, err
 }
 
-func (s *Server) acknowledgeSnapshot(r *http.Request) (*form, error) {
+func (s *Server) acknowledgeSnapshot(r *http.Request) (*form.Form, error) {
 	what, err := s.describeSnapshot(r)
 	if err != nil {
 		return nil, err
 	}
 	req := control.AcknowledgeSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
-	f := button("Acknowledge", s.API.AcknowledgeSnapshot, req)
+	f := form.OneButton("Acknowledge", s.API.AcknowledgeSnapshot, req)
 	f.Title = "Acknowledge " + what + "?"
 	f.Intro = []string{"This ends its warning, and it may later be deleted automatically. Restore what you need from it first."}
 	return f, nil
 }
 
-func (s *Server) deleteSnapshot(r *http.Request) (*form, error) {
+func (s *Server) deleteSnapshot(r *http.Request) (*form.Form, error) {
 	what, err := s.describeSnapshot(r)
 	if err != nil {
 		return nil, err
@@ -145,36 +147,36 @@ func (s *Server) deleteSnapshot(r *http.Request) (*form, error) {
 	if would, err := s.API.DeleteSnapshots(r.Context(), trial); err == nil { // submitting the form shows a refusal
 		intro = append(intro, s.locale().lostHistory(would.History)...)
 	}
-	return &form{
+	return &form.Form{
 		Title: "Delete " + what + "?", Button: "Delete restore point", Danger: true, Intro: intro,
-		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
+		Submit: func(ctx context.Context) (form.Outcome, error) { return s.deleteSnapshots(ctx, req) },
 	}, nil
 }
 
-func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
+func (s *Server) deleteOlderSnapshots(r *http.Request) (*form.Form, error) {
 	of, err := s.subjectNamed(r.Context(), param(r, "share"))
 	if err != nil {
 		return nil, err
 	}
 	req := control.DeleteSnapshots{Share: of.Address}
-	return &form{
+	return &form.Form{
 		Title: "Delete old restore points of " + of.Share, Button: "Delete", Danger: true,
 		Intro: []string{"Pinned restore points stay, and so do those that the next copy needs. You will be asked to confirm."},
-		Fields: []*field{{
+		Fields: []*form.Field{{
 			Name: "before", Label: "Older than", Help: "For example 90 days ago or 2026-12-22.",
-			read: into(&req.Before, required), codes: []string{problem.CodeUsage, problem.CodeSnapshotNotFound},
+			Read: form.Into(&req.Before, form.Required), Codes: []string{problem.CodeUsage, problem.CodeSnapshotNotFound},
 		}},
-		warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.DeleteSnapshots(ctx, control.DeleteSnapshots{Share: req.Share, Before: req.Before, Dry: dryRun})
 			count := quantity.Count(int64(len(would.Snapshots)), "restore point")
 			warning := "This deletes " + count + " on " + s.API.Name() + " and cannot be undone."
 			return append([]string{warning}, s.locale().lostHistory(would.History)...), err
 		},
-		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
+		Submit: func(ctx context.Context) (form.Outcome, error) { return s.deleteSnapshots(ctx, req) },
 	}, nil
 }
 
-func (s *Server) deleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (outcome, error) {
+func (s *Server) deleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (form.Outcome, error) {
 	change, err := s.API.DeleteSnapshots(ctx, req)
-	return outcome{Notice: "Deleted " + quantity.Count(int64(len(change.Snapshots)), "restore point"), Details: change.Warnings}, err
+	return form.Outcome{Notice: "Deleted " + quantity.Count(int64(len(change.Snapshots)), "restore point"), Details: change.Warnings}, err
 }

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // spacePlace is a pool or a vault on the page about space.
@@ -37,10 +38,10 @@ func (s *Server) space(r *http.Request) (any, error) {
 	return places, nil
 }
 
-func (s *Server) measureVault(r *http.Request) (*form, error) {
+func (s *Server) measureVault(r *http.Request) (*form.Form, error) {
 	vault := param(r, "vault")
-	measure := func(ctx context.Context, j *job) (outcome, error) {
-		result := outcome{Notice: "Measured the history in vault " + vault}
+	measure := func(ctx context.Context, j *job) (form.Outcome, error) {
+		result := form.Outcome{Notice: "Measured the history in vault " + vault}
 		err := s.API.MeasureVault(ctx, control.MeasureVault{Vault: vault}, func(v control.VaultSpace) error {
 			j.bytes.Store(v.MeasuredBytes)
 			if v.Measured {
@@ -50,7 +51,7 @@ func (s *Server) measureVault(r *http.Request) (*form, error) {
 		})
 		return result, err
 	}
-	return &form{Title: "Measure the history in vault " + vault, Button: "Measure", submit: func(ctx context.Context) (outcome, error) {
+	return &form.Form{Title: "Measure the history in vault " + vault, Button: "Measure", Submit: func(ctx context.Context) (form.Outcome, error) {
 		return s.jobs.run(ctx, "Measuring the history in vault "+vault, measure)
 	}}, nil
 }
@@ -116,7 +117,7 @@ func (locale) FreeingURL(o control.SpaceOption) string {
 	return link("/snapshots", "share", o.Subject)
 }
 
-func (s *Server) purge(r *http.Request) (*form, error) {
+func (s *Server) purge(r *http.Request) (*form.Form, error) {
 	plan, err := s.API.Purge(r.Context(), control.Purge{Dry: dryRun})
 	if err != nil {
 		return nil, err
@@ -129,18 +130,18 @@ func (s *Server) purge(r *http.Request) (*form, error) {
 	if plan.Error != nil {
 		intro = append(intro, s.locale().plainEach(plan.Error.Facts)...)
 	}
-	return &form{
+	return &form.Form{
 		Title: "Remove all of btrmesh's data from " + plan.Appliance + "?", Intro: intro, Button: "Remove all data", Danger: true,
-		Fields: []*field{confirmation(plan.Appliance)},
-		submit: func(ctx context.Context) (outcome, error) {
+		Fields: []*form.Field{form.Confirmation(plan.Appliance)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			purged, err := s.API.Purge(ctx, control.Purge{})
 			if err != nil {
-				return outcome{}, err
+				return form.Outcome{}, err
 			}
 			if purged.Error != nil {
-				return outcome{}, purged.Error
+				return form.Outcome{}, purged.Error
 			}
-			return outcome{Notice: "Removed all of btrmesh's data from " + purged.Appliance, Details: say.AfterPurge(purged)}, nil
+			return form.Outcome{Notice: "Removed all of btrmesh's data from " + purged.Appliance, Details: say.AfterPurge(purged)}, nil
 		},
 	}, nil
 }

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
 )
 
@@ -31,29 +32,29 @@ func (n *newTask) request(dry control.Dry) control.AddTask {
 	return req
 }
 
-func (s *Server) addTask(r *http.Request) (*form, error) {
+func (s *Server) addTask(r *http.Request) (*form.Form, error) {
 	targets, err := s.targetOptions(r.Context())
 	if err != nil {
 		return nil, err
 	}
 	n := &newTask{AddTask: control.AddTask{Pool: param(r, "pool")}}
-	target := &field{
-		Name: "to", Label: "Target", Kind: selectField, Options: targets, read: into(&n.To, verbatim),
+	target := &form.Field{
+		Name: "to", Label: "Target", Kind: form.SelectField, Options: targets, Read: form.Into(&n.To, form.Verbatim),
 		Help:  "An appliance gives access on its Pools page.",
-		codes: []string{problem.CodeSelfTarget, problem.CodePeerUnreachable, problem.CodePoolNotFound, problem.CodeNotGranted},
+		Codes: []string{problem.CodeSelfTarget, problem.CodePeerUnreachable, problem.CodePoolNotFound, problem.CodeNotGranted},
 	}
 	if len(targets) > 0 {
 		n.To = cmp.Or(param(r, "to"), targets[0].Value) // until the field is read
 	}
-	n.mayIgnore = slices.ContainsFunc(targets, func(o option) bool {
+	n.mayIgnore = slices.ContainsFunc(targets, func(o form.Option) bool {
 		_, pool, _ := strings.Cut(o.Value, ":")
 		return model.IsVault(pool)
 	})
-	nested := checkbox("recursive", "Include nested subvolumes", &n.recursive)
+	nested := form.Checkbox("recursive", "Include nested subvolumes", &n.recursive)
 	return s.newTaskForm(r.Context(), "Add replication task", n, target, nested)
 }
 
-func (s *Server) addLocalTask(r *http.Request) (*form, error) {
+func (s *Server) addLocalTask(r *http.Request) (*form.Form, error) {
 	f, err := s.newTaskForm(r.Context(), "Add local-only task", &newTask{AddTask: control.AddTask{LocalOnly: true}})
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func (s *Server) addLocalTask(r *http.Request) (*form, error) {
 	return f, nil
 }
 
-func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, target ...*field) (*form, error) {
+func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, target ...*form.Field) (*form.Form, error) {
 	shares, err := s.shareOptions(ctx, !n.LocalOnly)
 	if err != nil {
 		return nil, err
@@ -71,18 +72,18 @@ func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, targ
 	if n.mayIgnore {
 		n.settings.offerIgnore()
 	}
-	share := &field{
-		Name: "share", Label: "Share", Kind: selectField, Options: shares, read: into(&n.Share, verbatim),
-		codes: []string{problem.CodeShareNotFound, problem.CodeTaskExists, problem.CodeShareHandedOver},
+	share := &form.Field{
+		Name: "share", Label: "Share", Kind: form.SelectField, Options: shares, Read: form.Into(&n.Share, form.Verbatim),
+		Codes: []string{problem.CodeShareNotFound, problem.CodeTaskExists, problem.CodeShareHandedOver},
 	}
-	name := &field{
+	name := &form.Field{
 		Name: "name", Label: "Task name", Help: "By default, it is named after the share and the target.", Advanced: true,
-		read: into(&n.Name, trimmed), codes: []string{problem.CodeBadName},
+		Read: form.Into(&n.Name, form.Trimmed), Codes: []string{problem.CodeBadName},
 	}
-	return &form{
-		Title: title, Button: title, Fields: slices.Concat([]*field{share}, target, n.settings.collapsed(), []*field{name}),
-		preview: func(ctx context.Context) ([]control.Fact, error) { return s.previewTask(ctx, n) },
-		submit:  func(ctx context.Context) (outcome, error) { return s.createTask(ctx, n) },
+	return &form.Form{
+		Title: title, Button: title, Fields: slices.Concat([]*form.Field{share}, target, n.settings.collapsed(), []*form.Field{name}),
+		DryRun: func(ctx context.Context) ([]control.Fact, error) { return s.previewTask(ctx, n) },
+		Submit: func(ctx context.Context) (form.Outcome, error) { return s.createTask(ctx, n) },
 	}, nil
 }
 
@@ -102,16 +103,16 @@ func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, e
 	return slices.Concat(facts, s.locale().retentionFacts(settings, n.LocalOnly), vaultIntervalFacts([]string{n.To}, settings)), err
 }
 
-func (s *Server) createTask(ctx context.Context, n *newTask) (outcome, error) {
+func (s *Server) createTask(ctx context.Context, n *newTask) (form.Outcome, error) {
 	if n.recursive {
 		change, err := s.API.AddRecursive(ctx, n.request(control.Dry{}))
 		return policyAdded(change), err
 	}
 	change, err := s.API.AddTask(ctx, n.request(control.Dry{}))
 	if err != nil {
-		return outcome{}, err
+		return form.Outcome{}, err
 	}
-	return outcome{Notice: "Added task " + change.Task.Name, Details: change.Warnings, next: taskURL(change.Task.Name)}, nil
+	return form.Outcome{Notice: "Added task " + change.Task.Name, Details: change.Warnings, Next: taskURL(change.Task.Name)}, nil
 }
 
 // describePlan returns the facts of a dry run and the error that the real request would return.
@@ -172,7 +173,7 @@ func (l locale) describeNewTask(t control.TaskPreview) []control.Fact {
 }
 
 // shareOptions lists the local shares and, if withReplicas is set, the replicas that can be forwarded.
-func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options []option, err error) {
+func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options []form.Option, err error) {
 	shares, err := s.API.Shares(ctx, control.Where{})
 	for _, share := range shares {
 		address := share.Pool + ":" + share.Name
@@ -180,7 +181,7 @@ func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options [
 		if len(share.ReplicatesTo) > 0 {
 			label += " (" + quantity.Count(int64(len(share.ReplicatesTo)), "task") + ")"
 		}
-		options = append(options, option{address, label})
+		options = append(options, form.Option{Value: address, Label: label})
 	}
 	if err != nil || !withReplicas {
 		return options, err
@@ -188,14 +189,14 @@ func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options [
 	replicas, err := s.API.Replicas(ctx, control.Where{})
 	for _, replica := range replicas {
 		if !model.IsVault(replica.Pool) {
-			options = append(options, option{replica.Address, replica.Address + " (a copy held here)"})
+			options = append(options, form.Option{Value: replica.Address, Label: replica.Address + " (a copy held here)"})
 		}
 	}
 	return options, err
 }
 
 // targetOptions lists the pools that accept our replicas, the vaults, the other remote pools and the local ones.
-func (s *Server) targetOptions(ctx context.Context) ([]option, error) {
+func (s *Server) targetOptions(ctx context.Context) ([]form.Option, error) {
 	pools, err := withoutVaults(s.API.Pools(ctx, control.Where{All: true}))
 	if err != nil {
 		return nil, err
@@ -204,17 +205,17 @@ func (s *Server) targetOptions(ctx context.Context) ([]option, error) {
 	if err != nil {
 		return nil, err
 	}
-	var granted, closed, local []option
+	var granted, closed, local []form.Option
 	for _, p := range pools {
 		address := p.Appliance + ":" + p.Name
 		label := p.Appliance + ", " + p.Name + s.locale().freeSpace(p)
 		switch {
 		case p.Self:
-			local = append(local, option{address, label + " (this appliance)"})
+			local = append(local, form.Option{Value: address, Label: label + " (this appliance)"})
 		case grantOf(p, s.API.Name()) == nil:
-			closed = append(closed, option{address, label + " (no access)"})
+			closed = append(closed, form.Option{Value: address, Label: label + " (no access)"})
 		default:
-			granted = append(granted, option{address, label})
+			granted = append(granted, form.Option{Value: address, Label: label})
 		}
 	}
 	return slices.Concat(granted, s.locale().vaultOptions(vaults), closed, local), nil

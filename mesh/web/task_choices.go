@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
 )
 
@@ -29,28 +31,28 @@ const (
 func keepsWhatFits(s task.Settings) bool { return s.KeepTarget == fitsRules && s.Thins() }
 
 // fixedChoices has the settings that take one of a few words.
-var fixedChoices = map[string][]option{
-	whenFullInput: {{string(task.Stop), "Stop copying, and warn me"}, {string(task.Thin), "Delete the oldest restore points"}},
-	"delta":       {{"auto", "Send only the changed parts of files"}, {off, "Send rewritten files whole"}},
+var fixedChoices = map[string][]form.Option{
+	whenFullInput: {{Value: string(task.Stop), Label: "Stop copying, and warn me"}, {Value: string(task.Thin), Label: "Delete the oldest restore points"}},
+	"delta":       {{Value: "auto", Label: "Send only the changed parts of files"}, {Value: off, Label: "Send rewritten files whole"}},
 }
 
 // usualChoices has the values that are offered for the settings that also take others.
-var usualChoices = map[string][]option{
-	"verify-every":   {{"7d", "7 days"}, {"30d", "30 days"}, {"90d", "90 days"}, {off, "Never"}},
-	awayInput:        {{off, "It must always be there"}, {"2d", "2 days"}, {"7d", "7 days"}, {"14d", "14 days"}, {"30d", "30 days"}},
-	keepAtLeastInput: {{"last=2", "The 2 latest restore points"}, {"7d", "7 days"}, {"30d", "30 days"}, {"1y", "1 year"}},
+var usualChoices = map[string][]form.Option{
+	"verify-every":   {{Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"}, {Value: "90d", Label: "90 days"}, {Value: off, Label: "Never"}},
+	awayInput:        {{Value: off, Label: "It must always be there"}, {Value: "2d", Label: "2 days"}, {Value: "7d", Label: "7 days"}, {Value: "14d", Label: "14 days"}, {Value: "30d", Label: "30 days"}},
+	keepAtLeastInput: {{Value: "last=2", Label: "The 2 latest restore points"}, {Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"}, {Value: "1y", Label: "1 year"}},
 }
 
 var (
-	usualIntervals = []option{{"5m", "Every 5 minutes"}, {"15m", "Every 15 minutes"}, {"1h", "Every hour"}, {"1d", "Every day"}}
-	usualHistories = []option{
-		{"1w", "1 week"},
-		{"1mo", "1 month"},
-		{"2mo", "2 months"},
-		{setting.Defaults(false).KeepTarget, "4 months"},
-		{"1y", "1 year"},
-		{"2y", "2 years"},
-		{"5y", "5 years"},
+	usualIntervals = []form.Option{{Value: "5m", Label: "Every 5 minutes"}, {Value: "15m", Label: "Every 15 minutes"}, {Value: "1h", Label: "Every hour"}, {Value: "1d", Label: "Every day"}}
+	usualHistories = []form.Option{
+		{Value: "1w", Label: "1 week"},
+		{Value: "1mo", Label: "1 month"},
+		{Value: "2mo", Label: "2 months"},
+		{Value: setting.Defaults(false).KeepTarget, Label: "4 months"},
+		{Value: "1y", Label: "1 year"},
+		{Value: "2y", Label: "2 years"},
+		{Value: "5y", Label: "5 years"},
 	}
 )
 
@@ -70,60 +72,60 @@ func normaliser(name string) func(string) string {
 // spellValue puts a duration or the rules of a retention policy into words.
 func spellValue(text string) string {
 	if strings.Contains(text, "=") {
-		return describeKeep(text)
+		return form.DescribeKeep(text)
 	}
 	return spellDuration(text)
 }
 
 // mainRetention returns the field for the history that the owner restores from.
-func (e *settingsEditor) mainRetention() *field {
+func (e *settingsEditor) mainRetention() *form.Field {
 	if e.localOnly {
-		return fieldNamed(e.fields, keepSourceInput)
+		return form.FieldNamed(e.fields, keepSourceInput)
 	}
-	return fieldNamed(e.fields, keepTargetInput)
+	return form.FieldNamed(e.fields, keepTargetInput)
 }
 
 // collapsed returns the fields, with all but the schedule and the main retention marked as advanced.
-func (e *settingsEditor) collapsed() []*field {
+func (e *settingsEditor) collapsed() []*form.Field {
 	for _, f := range e.fields {
 		f.Advanced = f.Name != everyInput && f != e.mainRetention()
 		if options, isFixed := fixedChoices[f.Name]; isFixed {
-			f.Kind = selectField
+			f.Kind = form.SelectField
 			f.Options = options
 			f.Help = ""
 		}
 		if options, hasUsual := usualChoices[f.Name]; hasUsual {
-			asPresetField(f, presetsOf(options...), normaliser(f.Name), spellValue(f.Value))
+			form.AsPresetField(f, form.PresetsOf(options...), normaliser(f.Name), spellValue(f.Value))
 		}
 	}
 	return e.fields
 }
 
 // choices is like collapsed, but asks how often, how far back and what to do in a full place, each with a list.
-func (e *settingsEditor) choices(l locale) []*field {
+func (e *settingsEditor) choices(l locale) []*form.Field {
 	e.collapsed()
-	every := fieldNamed(e.fields, everyInput)
+	every := form.FieldNamed(e.fields, everyInput)
 	every.Label = "How often"
-	asPresetField(every, presetsOf(usualIntervals...), normaliser(everyInput), capital(l.Every(e.current)))
+	form.AsPresetField(every, form.PresetsOf(usualIntervals...), normaliser(everyInput), say.Capital(l.Every(e.current)))
 	e.historyChoice()
-	if whenFull := fieldNamed(e.fields, whenFullInput); whenFull != nil {
+	if whenFull := form.FieldNamed(e.fields, whenFullInput); whenFull != nil {
 		whenFull.Advanced = false
-		whenFull.decision = "Make room"
+		whenFull.Decision = "Make room"
 	}
 	return e.fields
 }
 
 // historyChoice returns the field of the main retention as a list.
-func (e *settingsEditor) historyChoice() *field {
+func (e *settingsEditor) historyChoice() *form.Field {
 	f := e.mainRetention()
 	f.Label = "How far back"
-	presets := presetsOf(usualHistories...)
+	presets := form.PresetsOf(usualHistories...)
 	if !e.localOnly {
-		presets = append(presets, preset{option{fitsPreset, fitsLabel}, fitsRules, !e.current.Thins()})
+		presets = append(presets, form.Preset{Option: form.Option{Value: fitsPreset, Label: fitsLabel}, Text: fitsRules, IsConditional: !e.current.Thins()})
 	}
-	e.history = asPresetField(f, presets, normaliser(keepTargetInput), describeKeep(f.Value))
-	readRules := f.read
-	f.read = func(what, text string) error {
+	e.history = form.AsPresetField(f, presets, normaliser(keepTargetInput), form.DescribeKeep(f.Value))
+	readRules := f.Read
+	f.Read = func(what, text string) error {
 		if e.hasChosenFits() && !e.current.Thins() {
 			e.patch.WhenFull = new(task.Thin)
 		}
@@ -134,5 +136,5 @@ func (e *settingsEditor) historyChoice() *field {
 
 // hasChosenFits reports whether the request has chosen "as far back as fits", which hides the choice for a full place.
 func (e *settingsEditor) hasChosenFits() bool {
-	return e.history != nil && e.history.chosen == fitsPreset
+	return e.history != nil && e.history.Chosen == fitsPreset
 }

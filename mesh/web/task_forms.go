@@ -12,14 +12,15 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
 )
 
 // withTask looks up the task of a request for a form that shows its details.
 func withTask(
-	build func(*Server, context.Context, control.Task) (*form, error),
-) func(*Server, *http.Request) (*form, error) {
-	return func(s *Server, r *http.Request) (*form, error) {
+	build func(*Server, context.Context, control.Task) (*form.Form, error),
+) func(*Server, *http.Request) (*form.Form, error) {
+	return func(s *Server, r *http.Request) (*form.Form, error) {
 		t, err := s.API.Task(r.Context(), control.TaskRequest{Task: param(r, "task")})
 		if err != nil {
 			return nil, err
@@ -28,33 +29,33 @@ func withTask(
 	}
 }
 
-func (s *Server) enableTask(r *http.Request) (*form, error) {
-	return button("Enable the task", s.API.EnableTask, control.TaskRequest{Task: param(r, "task")}), nil
+func (s *Server) enableTask(r *http.Request) (*form.Form, error) {
+	return form.OneButton("Enable the task", s.API.EnableTask, control.TaskRequest{Task: param(r, "task")}), nil
 }
 
-func (s *Server) disableTask(r *http.Request) (*form, error) {
-	return button("Disable the task", s.API.DisableTask, control.DisableTask{Task: param(r, "task")}), nil
+func (s *Server) disableTask(r *http.Request) (*form.Form, error) {
+	return form.OneButton("Disable the task", s.API.DisableTask, control.DisableTask{Task: param(r, "task")}), nil
 }
 
-func (s *Server) runTask(r *http.Request) (*form, error) {
-	return button("Run now", s.API.RunTask, control.RunTask{Task: param(r, "task")}), nil
+func (s *Server) runTask(r *http.Request) (*form.Form, error) {
+	return form.OneButton("Run now", s.API.RunTask, control.RunTask{Task: param(r, "task")}), nil
 }
 
-func (s *Server) runFull(r *http.Request) (*form, error) {
-	f := button("Send in full", s.API.RunTask, control.RunTask{Task: param(r, "task"), Full: true})
+func (s *Server) runFull(r *http.Request) (*form.Form, error) {
+	f := form.OneButton("Send in full", s.API.RunTask, control.RunTask{Task: param(r, "task"), Full: true})
 	f.Intro = []string{"This sends the whole share again. The target needs space for another complete copy."}
 	return f, nil
 }
 
-func (s *Server) cancelTask(r *http.Request) (*form, error) {
-	return button("Cancel the run", s.API.CancelTask, control.CancelTask{Task: param(r, "task")}), nil
+func (s *Server) cancelTask(r *http.Request) (*form.Form, error) {
+	return form.OneButton("Cancel the run", s.API.CancelTask, control.CancelTask{Task: param(r, "task")}), nil
 }
 
-func (s *Server) takeBack(r *http.Request) (*form, error) {
-	return button("Take back", s.API.TakeBack, control.TaskRequest{Task: param(r, "task")}), nil
+func (s *Server) takeBack(r *http.Request) (*form.Form, error) {
+	return form.OneButton("Take back", s.API.TakeBack, control.TaskRequest{Task: param(r, "task")}), nil
 }
 
-func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
+func (s *Server) editTask(_ context.Context, t control.Task) (*form.Form, error) {
 	l := s.locale()
 	settings := editSettings(t.TaskSettings, t.LocalOnly)
 	if model.IsVault(t.TargetPool) {
@@ -70,10 +71,10 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 		}
 		return s.API.EditTask(ctx, control.EditTask{Task: t.Name, Set: patch, Dry: dry})
 	}
-	return &form{
+	return &form.Form{
 		Title: "Settings of " + t.Name, Button: "Save", Fields: settings.choices(l),
 		Intro: []string{"These settings apply only to " + l.taskScope(t) + "."},
-		preview: func(ctx context.Context) ([]control.Fact, error) {
+		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
 			if change.Unchanged {
 				return nothingChanges(), err
@@ -88,16 +89,16 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 			}
 			return append(facts, leftOut...), err
 		},
-		warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]string, error) {
 			change, err := edit(ctx, dryRun)
 			return s.locale().pruningWarnings(change.Prunes), err
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := edit(ctx, control.Dry{})
 			if change.Unchanged {
-				return done("Nothing changed."), err
+				return form.Done("Nothing changed."), err
 			}
-			return outcome{Notice: "Saved the settings", Details: factLines(change.Changes)}, err
+			return form.Outcome{Notice: "Saved the settings", Details: factLines(change.Changes)}, err
 		},
 	}, nil
 }
@@ -110,23 +111,23 @@ func (l locale) taskScope(t control.Task) string {
 	return "the copy of " + t.Share + " in " + l.Destination(t)
 }
 
-func (s *Server) renameTask(_ context.Context, t control.Task) (*form, error) {
+func (s *Server) renameTask(_ context.Context, t control.Task) (*form.Form, error) {
 	req := control.RenameTask{Task: t.Name}
-	return &form{
+	return &form.Form{
 		Title: "Rename " + t.Name, Button: "Rename",
-		Fields: []*field{{
-			Name: "name", Label: "Task name", Value: t.Name, read: into(&req.Name, required),
-			codes: []string{problem.CodeBadName, problem.CodeTaskExists},
+		Fields: []*form.Field{{
+			Name: "name", Label: "Task name", Value: t.Name, Read: form.Into(&req.Name, form.Required),
+			Codes: []string{problem.CodeBadName, problem.CodeTaskExists},
 		}},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RenameTask(ctx, req)
-			return outcome{Notice: "Renamed " + t.Name + " to " + req.Name, next: taskURL(req.Name)}, err
+			return form.Outcome{Notice: "Renamed " + t.Name + " to " + req.Name, Next: taskURL(req.Name)}, err
 		},
 	}, nil
 }
 
 // archiveTask archives one task, or all tasks of a share.
-func (s *Server) archiveTask(r *http.Request) (*form, error) {
+func (s *Server) archiveTask(r *http.Request) (*form.Form, error) {
 	t, err := s.API.Task(r.Context(), control.TaskRequest{Task: param(r, "task")})
 	names := fail.TasksOfShare(err)
 	intro := "The tasks stop and are hidden. Their history, restore points and copies are kept. Enable them to bring them back."
@@ -137,22 +138,22 @@ func (s *Server) archiveTask(r *http.Request) (*form, error) {
 		names = []string{t.Name}
 		intro = "The task stops and is hidden. Its history, restore points and copy are kept. Enable it to bring it back."
 	}
-	return &form{
+	return &form.Form{
 		Title: "Archive " + strings.Join(names, " and ") + "?", Button: "Archive", Intro: []string{intro},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			for _, name := range names {
 				if _, err := s.API.ArchiveTask(ctx, control.TaskRequest{Task: name}); err != nil {
-					return outcome{}, err
+					return form.Outcome{}, err
 				}
 			}
-			return outcome{}, nil
+			return form.Outcome{}, nil
 		},
 	}, nil
 }
 
-func (s *Server) releaseTask(_ context.Context, t control.Task) (*form, error) {
-	f := button("Delete local restore points", s.API.DisableTask, control.DisableTask{Task: t.Name, Now: true, Release: true})
-	f.Title, f.Danger, f.Fields = "Disable "+t.Name+" and delete its local restore points?", true, []*field{confirmation(t.Name)}
+func (s *Server) releaseTask(_ context.Context, t control.Task) (*form.Form, error) {
+	f := form.OneButton("Delete local restore points", s.API.DisableTask, control.DisableTask{Task: t.Name, Now: true, Release: true})
+	f.Title, f.Danger, f.Fields = "Disable "+t.Name+" and delete its local restore points?", true, []*form.Field{form.Confirmation(t.Name)}
 	f.Intro = []string{"The copy is not changed. If you enable the task again, it sends the whole share."}
 	if t.LocalOnly {
 		f.Intro = []string{"This task makes no copy, so its restore points are lost."}
@@ -160,39 +161,39 @@ func (s *Server) releaseTask(_ context.Context, t control.Task) (*form, error) {
 	return f, nil
 }
 
-func (s *Server) restoreTask(ctx context.Context, t control.Task) (*form, error) {
+func (s *Server) restoreTask(ctx context.Context, t control.Task) (*form.Form, error) {
 	snapshots, err := s.API.Snapshots(ctx, control.ListSnapshots{Share: t.Name})
 	if err != nil {
 		return nil, err
 	}
 	req := control.RestoreTask{Task: t.Name}
-	restore := func(ctx context.Context, j *job) (outcome, error) {
+	restore := func(ctx context.Context, j *job) (form.Outcome, error) {
 		err := s.API.RestoreTask(ctx, req, j.follow)
 		if err != nil && cancelledByUser(ctx) {
 			_, cancelErr := s.API.CancelTask(context.WithoutCancel(ctx), control.CancelTask{Task: t.Name})
 			err = cmp.Or(cancelErr, err)
 		}
-		return done("Restored %s as %s in pool %s.", t.Share, req.As, t.Pool), err
+		return form.Done("Restored %s as %s in pool %s.", t.Share, req.As, t.Pool), err
 	}
-	return &form{
+	return &form.Form{
 		Title: "Restore " + t.Share, Button: "Restore",
 		Intro: []string{"This creates a new share in pool " + t.Pool + ". The live share is not changed."},
 		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit,
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(t.Share), &req.As)),
-		restore: func(ctx context.Context) (*restorePreview, error) {
+		PlanRestore: func(ctx context.Context) (*form.RestorePreview, error) {
 			trial := req
 			trial.Dry = dryRun
 			var would job
 			err := s.API.RestoreTask(ctx, trial, would.follow)
 			return s.locale().previewOf(would.Operation().Restore, would.Operation().Warning), err
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return s.jobs.run(ctx, "Restoring "+t.Share+" as "+req.As, restore)
 		},
 	}, nil
 }
 
-func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
+func (s *Server) handOver(ctx context.Context, t control.Task) (*form.Form, error) {
 	would, err := s.API.HandOver(ctx, control.TaskRequest{Task: t.Name, Dry: dryRun})
 	if err != nil {
 		return nil, err
@@ -201,7 +202,7 @@ func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
 	for _, warning := range would.Warnings {
 		intro = append(intro, sentence(s.plain(warning))+".")
 	}
-	handOver := func(ctx context.Context, j *job) (outcome, error) {
+	handOver := func(ctx context.Context, j *job) (form.Outcome, error) {
 		var warnings []string
 		err := s.API.FollowHandOver(ctx, control.TaskRequest{Task: t.Name}, func(progress control.Handover) error {
 			j.bytes.Store(progress.AppliedBytes)
@@ -211,15 +212,15 @@ func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
 			return nil
 		})
 		if err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
-		return outcome{Notice: "Handed over " + t.Share, Details: append(warnings, "Fail over on "+t.Target+".")}, nil
+		return form.Outcome{Notice: "Handed over " + t.Share, Details: append(warnings, "Fail over on "+t.Target+".")}, nil
 	}
-	return &form{
+	return &form.Form{
 		Title: "Hand " + t.Share + " over to " + t.Target + "?", Button: "Hand over", Danger: true,
 		Intro:  intro,
-		Fields: []*field{confirmation(t.Share)},
-		submit: func(ctx context.Context) (outcome, error) {
+		Fields: []*form.Field{form.Confirmation(t.Share)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return s.jobs.run(ctx, "Handing over "+t.Share, handOver)
 		},
 	}, nil

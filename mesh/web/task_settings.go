@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
 )
 
@@ -40,9 +41,9 @@ func vaultIntervalFacts(targets []string, settings task.Settings) []control.Fact
 
 // settingsEditor is the part of a form that edits task settings.
 type settingsEditor struct {
-	fields    []*field
-	schedules []*field
-	history   *presetGroup // nil unless the history is chosen from a list
+	fields    []*form.Field
+	schedules []*form.Field
+	history   *form.PresetGroup // nil unless the history is chosen from a list
 	current   task.Settings
 	localOnly bool
 	patch     task.Patch // the settings that the user changed, once the fields are read
@@ -56,15 +57,15 @@ func editSettings(current task.Settings, localOnly bool) *settingsEditor {
 			continue
 		}
 		for _, in := range s.Inputs {
-			f := &field{Name: in.Name, Label: in.Label, Help: in.Help, Value: spellOut(in.Name, in.Text(current))}
+			f := &form.Field{Name: in.Name, Label: in.Label, Help: in.Help, Value: spellOut(in.Name, in.Text(current))}
 			if s.Kind == setting.When {
 				e.schedules = append(e.schedules, f)
 			} else {
 				f.Default = spellOut(in.Name, in.Text(defaultSettings(localOnly)))
 			}
-			f.read = func(what, text string) error { return e.read(in, f, what, text) }
+			f.Read = func(what, text string) error { return e.read(in, f, what, text) }
 			if s.Kind == setting.Retention {
-				asKeepField(f)
+				form.AsKeepField(f)
 			}
 			e.fields = append(e.fields, f)
 		}
@@ -72,10 +73,10 @@ func editSettings(current task.Settings, localOnly bool) *settingsEditor {
 	return e
 }
 
-func (e *settingsEditor) read(in setting.Input, f *field, what, text string) error {
-	scheduled := slices.ContainsFunc(e.schedules, func(f *field) bool { return f.text() != "" })
+func (e *settingsEditor) read(in setting.Input, f *form.Field, what, text string) error {
+	scheduled := slices.ContainsFunc(e.schedules, func(f *form.Field) bool { return f.Input() != "" })
 	switch {
-	case !f.edited, text != "" && text == in.Text(e.current), text == "" && scheduled:
+	case !f.Edited, text != "" && text == in.Text(e.current), text == "" && scheduled:
 		return nil
 	case f.Name == whenFullInput && e.hasChosenFits():
 		return nil
@@ -128,8 +129,8 @@ func describeSettings(settings task.Settings, localOnly bool) (facts []control.F
 	e := editSettings(settings, localOnly)
 	for _, f := range e.fields {
 		switch {
-		case f.Kind == keepField:
-			facts = append(facts, control.Fact{Name: f.Label, Text: describeKeep(f.Value)})
+		case f.Kind == form.KeepField:
+			facts = append(facts, control.Fact{Name: f.Label, Text: form.DescribeKeep(f.Value)})
 		case !slices.Contains(e.schedules, f):
 			facts = append(facts, control.Fact{Name: f.Label, Text: strings.ReplaceAll(f.Value, ",", ", ")})
 		}

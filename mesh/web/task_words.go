@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // taskStanding translates the state of a task or replica.
@@ -23,7 +24,7 @@ func taskStanding(state control.State) (tone, string) {
 	if word, isListed := words[state]; isListed {
 		return t, word
 	}
-	return t, capital(string(state))
+	return t, say.Capital(string(state))
 }
 
 // TaskMark shows the state of a task or replica with its icon.
@@ -136,5 +137,5 @@ func (l locale) ShortTime(t time.Time) string {
 	if l.Day(t) == l.Day(l.Now) {
 		return l.Local(t).Format("15:04")
 	}
-	return capital(l.When(t))
+	return say.Capital(l.When(t))
 }

@@ -3,6 +3,8 @@ package web
 import (
 	"slices"
 	"strings"
+
+	"btrmesh/mesh/text/say"
 )
 
 // openers are first words of messages that are not names.
@@ -13,18 +15,10 @@ var openers = strings.Fields("a all an at both cannot choose disk first give inv
 // sentence capitalises a message, unless it may start with a name, whose case matters.
 func sentence(message string) string {
 	if first, _, _ := strings.Cut(message, " "); slices.Contains(openers, first) {
-		return capital(message)
+		return say.Capital(message)
 	}
 	return message
 }
 
 // headline is like sentence and removes the full stop.
 func headline(message string) string { return strings.TrimSuffix(sentence(message), ".") }
-
-// capital capitalises an ASCII label.
-func capital(label string) string {
-	if label == "" {
-		return ""
-	}
-	return strings.ToUpper(label[:1]) + label[1:]
-}

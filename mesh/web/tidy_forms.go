@@ -8,11 +8,12 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
-func (s *Server) tidy(r *http.Request) (*form, error) {
+func (s *Server) tidy(r *http.Request) (*form.Form, error) {
 	var shares []string
-	if named := param(r, sharesParam); named != "" {
+	if named := param(r, form.SharesParam); named != "" {
 		shares = strings.Split(named, "\n")
 	}
 	f, err := s.tidyingForm(r.Context(), s.API.Name(), "Tidied up "+s.API.Name()+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
@@ -26,7 +27,7 @@ func (s *Server) tidy(r *http.Request) (*form, error) {
 	return f, nil
 }
 
-func (s *Server) forgetShare(r *http.Request) (*form, error) {
+func (s *Server) forgetShare(r *http.Request) (*form.Form, error) {
 	share := param(r, "share")
 	f, err := s.tidyingForm(r.Context(), share, "Forgot "+share+".", func(ctx context.Context, dry control.Dry) (control.Tidied, error) {
 		return s.API.Forget(ctx, control.Forget{Share: share, Dry: dry})
@@ -43,23 +44,23 @@ func (s *Server) forgetShare(r *http.Request) (*form, error) {
 // tidyingForm shows the dry run of a job that deletes leftovers, and has the owner type a name.
 func (s *Server) tidyingForm(
 	ctx context.Context, name, success string, run func(context.Context, control.Dry) (control.Tidied, error),
-) (*form, error) {
+) (*form.Form, error) {
 	would, err := run(ctx, dryRun)
 	if err != nil {
 		return nil, err
 	}
-	f := &form{Danger: true, Intro: []string{"There is nothing to delete."}}
+	f := &form.Form{Danger: true, Intro: []string{"There is nothing to delete."}}
 	if would.ChangesAnything() {
 		f.Intro = []string{"This cannot be undone."}
-		f.Fields = []*field{confirmation(name)}
+		f.Fields = []*form.Field{form.Confirmation(name)}
 	}
 	for _, fact := range withoutHints(say.Tidying(would)) {
 		f.Intro = append(f.Intro, sentence(fact.Name+" "+fact.Text))
 	}
 	f.Intro = append(f.Intro, s.locale().lostHistory(would.History)...)
-	f.submit = func(ctx context.Context) (outcome, error) {
+	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		made, err := run(ctx, control.Dry{DryRun: !would.ChangesAnything()})
-		result := outcome{Notice: success, Hints: made.Next.Commands(), next: "/shares"}
+		result := form.Outcome{Notice: success, Hints: made.Next.Commands(), Next: "/shares"}
 		for _, kept := range made.Kept {
 			result.Details = append(result.Details, "Kept "+say.Leftover(kept)+": "+kept.Reason)
 			result.Hints = append(result.Hints, kept.Hints...)

@@ -5,6 +5,7 @@ import (
 	"html/template"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 )
 
 // tone is the CSS class that colours a state.
@@ -54,4 +55,12 @@ func mark(t tone, text string) template.HTML {
 	const markup = `<span class="state %s">%s%s</span>`
 	escape := template.HTMLEscapeString
 	return template.HTML(fmt.Sprintf(markup, escape(string(t)), icon(t.Icon()), escape(text))) //nolint:gosec // escaped
+}
+
+// toneOf returns the colour of a result.
+func toneOf(o *form.Outcome) tone {
+	if o.IsWarning {
+		return warn
+	}
+	return good
 }

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 // vaultOf returns the vault with exactly the name that a request gives.
@@ -27,8 +28,8 @@ func (s *Server) vaultOf(r *http.Request) (control.Vault, error) {
 }
 
 // withVault adapts a form that acts on the vault of a request.
-func withVault(build func(*Server, control.Vault) *form) func(*Server, *http.Request) (*form, error) {
-	return func(s *Server, r *http.Request) (*form, error) {
+func withVault(build func(*Server, control.Vault) *form.Form) func(*Server, *http.Request) (*form.Form, error) {
+	return func(s *Server, r *http.Request) (*form.Form, error) {
 		v, err := s.vaultOf(r)
 		if err != nil {
 			return nil, err

@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/sharecount"
+	"btrmesh/mesh/web/form"
 	"btrmesh/vault/s3"
 	"btrmesh/vault/sftp"
 )
@@ -27,7 +28,7 @@ type vaultAccess struct {
 }
 
 // storageKind says which credentials a location takes.
-type storageKind uint8
+type storageKind = form.Variant
 
 const (
 	withoutLogin storageKind = iota // a directory, or a friend's appliance
@@ -51,18 +52,18 @@ func storageOf(location string) storageKind {
 }
 
 // fieldsFor returns the fields that are specific to a kind of storage.
-func fieldsFor(kind storageKind, fields []*field) []*field {
-	return seq.Filter(fields, func(f *field) bool { return slices.Contains(f.storages, kind) })
+func fieldsFor(kind storageKind, fields []*form.Field) []*form.Field {
+	return seq.Filter(fields, func(f *form.Field) bool { return slices.Contains(f.Variants, kind) })
 }
 
 // withLocation makes the credentials for a location part of the decision about it, which is all that a link may ask for.
 // An empty location may be of any kind.
-func withLocation(location string, fields []*field) []*field {
+func withLocation(location string, fields []*form.Field) []*form.Field {
 	for _, f := range fields {
 		isCredential := f.Name != "endpoint" && f.Name != "bucket"
-		isRelevant := location == "" || isCredential && slices.Contains(f.storages, storageOf(location))
-		if isRelevant || len(f.storages) == 0 {
-			f.partOf = locationInput
+		isRelevant := location == "" || isCredential && slices.Contains(f.Variants, storageOf(location))
+		if isRelevant || len(f.Variants) == 0 {
+			f.PartOf = locationInput
 		}
 	}
 	return fields
@@ -72,35 +73,35 @@ const locationInput = "location"
 
 func (a *vaultAccess) isBucket() bool { return storageOf(a.Location) == inBucket }
 
-func (a *vaultAccess) locationField(label, help string) *field {
-	return &field{
-		Name: locationInput, Label: label, Help: help, Value: a.knownLocation, read: into(&a.Location, trimmed),
-		codes:   []string{problem.CodeVaultNotFound, problem.CodePoolAbsent},
-		conceal: mayHoldSecret, survivesError: true,
+func (a *vaultAccess) locationField(label, help string) *form.Field {
+	return &form.Field{
+		Name: locationInput, Label: label, Help: help, Value: a.knownLocation, Read: form.Into(&a.Location, form.Trimmed),
+		Codes:   []string{problem.CodeVaultNotFound, problem.CodePoolAbsent},
+		Conceal: mayHoldSecret, SurvivesError: true,
 	}
 }
 
 // existingVaultFields are for a new place that turns out to hold a vault.
-func (a *vaultAccess) existingVaultFields() []*field {
-	key := keyField("Only for a place that holds a vault already. A new vault gets a new key.", into(&a.Key, trimmed))
+func (a *vaultAccess) existingVaultFields() []*form.Field {
+	key := keyField("Only for a place that holds a vault already. A new vault gets a new key.", form.Into(&a.Key, form.Trimmed))
 	key.Advanced = true
-	takeOver := checkbox("take-over", takeOverLabel, &a.TakeOver)
+	takeOver := form.Checkbox("take-over", takeOverLabel, &a.TakeOver)
 	takeOver.Advanced = true
-	return []*field{key, takeOver}
+	return []*form.Field{key, takeOver}
 }
 
 // locationFields must precede the credentialFields, whose rules depend on them. They also precede a keyField, because
 // browsers take a text field between two secrets for the start of another form.
-func (a *vaultAccess) locationFields() []*field {
-	return []*field{
+func (a *vaultAccess) locationFields() []*form.Field {
+	return []*form.Field{
 		a.locationField("Location",
 			"A directory, such as /mnt/usb/vault, the address of a bucket, sftp:USER@HOST:PATH, or rest:https://HOST/PATH."),
 		{
-			Name: "endpoint", Label: "Endpoint", read: into(&a.endpoint, credential), conceal: mayHoldSecret, storages: []storageKind{inBucket},
+			Name: "endpoint", Label: "Endpoint", Read: form.Into(&a.endpoint, credential), Conceal: mayHoldSecret, Variants: []storageKind{inBucket},
 			Help: "For a bucket, instead of the location: the provider's server, such as s3.example.org.",
 		},
 		{
-			Name: "bucket", Label: "Bucket", read: a.readBucket, storages: []storageKind{inBucket},
+			Name: "bucket", Label: "Bucket", Read: a.readBucket, Variants: []storageKind{inBucket},
 			Help: "Its name, which may be followed by /FOLDER.",
 		},
 	}
@@ -114,39 +115,39 @@ func mayHoldSecret(location string) bool {
 	return !isPublic && (strings.Contains(location, "@") || input.IsCode(code))
 }
 
-func (a *vaultAccess) credentialFields() []*field {
+func (a *vaultAccess) credentialFields() []*form.Field {
 	help := "Only for a bucket. For a REST server, enter the user name here and the password below."
 	if a.knownLocation != "" {
 		help += " Leave both empty to keep the credentials of the present location."
 	}
-	hostStyle := checkbox("host-style", "Address the bucket as BUCKET.ENDPOINT", &a.usesHostStyle)
+	hostStyle := form.Checkbox("host-style", "Address the bucket as BUCKET.ENDPOINT", &a.usesHostStyle)
 	hostStyle.Advanced = true
 	bucket, overHTTP := []storageKind{inBucket}, []storageKind{inBucket, onRESTServer}
-	hostStyle.storages = bucket
-	return []*field{
+	hostStyle.Variants = bucket
+	return []*form.Field{
 		{
-			Name: "access-key", Label: "Access key", Kind: secretField, OneOfSeveral: true, Help: help,
-			read: into(&a.accessKey, credential), survivesError: true, storages: overHTTP,
+			Name: "access-key", Label: "Access key", Kind: form.SecretField, OneOfSeveral: true, Help: help,
+			Read: form.Into(&a.accessKey, credential), SurvivesError: true, Variants: overHTTP,
 		},
 		{
-			Name: "secret-key", Label: "Secret key", Kind: secretField, OneOfSeveral: true,
-			read: a.readSecretKey, survivesError: true, storages: overHTTP,
+			Name: "secret-key", Label: "Secret key", Kind: form.SecretField, OneOfSeveral: true,
+			Read: a.readSecretKey, SurvivesError: true, Variants: overHTTP,
 		},
 		a.sshPasswordField(),
 		a.hostKeyField(),
 		a.sshKeyField(),
 		{
-			Name: "cacert", Label: "CA certificate", Kind: linesField, Advanced: true, read: into(&a.CACert, trimmed), storages: overHTTP,
+			Name: "cacert", Label: "CA certificate", Kind: form.LinesField, Advanced: true, Read: form.Into(&a.CACert, form.Trimmed), Variants: overHTTP,
 			Help:    "For a server with a private or self-signed certificate: the text of the PEM file.",
-			conceal: func(text string) bool { return strings.Contains(text, "PRIVATE KEY") },
+			Conceal: func(text string) bool { return strings.Contains(text, "PRIVATE KEY") },
 		},
 		{
-			Name: "storage-class", Label: "Storage class", Advanced: true, read: into(&a.storageClass, credential), storages: bucket,
+			Name: "storage-class", Label: "Storage class", Advanced: true, Read: form.Into(&a.storageClass, credential), Variants: bucket,
 			Help: "For the data in a bucket, such as STANDARD_IA.",
 		},
 		hostStyle,
 		{
-			Name: "region", Label: "Region", Advanced: true, read: a.readRegion, storages: bucket,
+			Name: "region", Label: "Region", Advanced: true, Read: a.readRegion, Variants: bucket,
 			Help: "Of a bucket, if its provider requires one.",
 		},
 	}
@@ -210,10 +211,10 @@ func credential(_, text string) (string, error) {
 	return text, nil
 }
 
-func keyField(help string, read reader) *field {
-	return &field{
-		Name: "key", Label: "Recovery key", Kind: secretField, IsLegible: true, Help: help, read: read,
-		codes: []string{problem.CodeKeyNeeded, problem.CodeWrongKey}, survivesError: true,
+func keyField(help string, read form.Reader) *form.Field {
+	return &form.Field{
+		Name: "key", Label: "Recovery key", Kind: form.SecretField, IsLegible: true, Help: help, Read: read,
+		Codes: []string{problem.CodeKeyNeeded, problem.CodeWrongKey}, SurvivesError: true,
 	}
 }
 

@@ -13,44 +13,45 @@ import (
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 )
 
 const takeOverLabel = "Take it over from the appliance that writes it, which then stops"
 
 // addVault takes a location of any kind, as hints give it. See addPlace for the forms that start from the kind.
-func (s *Server) addVault(r *http.Request) (*form, error) {
+func (s *Server) addVault(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{}
-	name := &field{
-		Name: "name", Label: "Name", Help: "For example, usb or cloud.", read: into(&a.Name, required), codes: []string{problem.CodeBadName},
+	name := &form.Field{
+		Name: "name", Label: "Name", Help: "For example, usb or cloud.", Read: form.Into(&a.Name, form.Required), Codes: []string{problem.CodeBadName},
 	}
-	add := func(ctx context.Context) (outcome, error) {
+	add := func(ctx context.Context) (form.Outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)
 		return vaultAdded(change), err
 	}
-	fields := slices.Concat([]*field{name}, a.locationFields(), a.existingVaultFields(), a.credentialFields())
-	return &form{
+	fields := slices.Concat([]*form.Field{name}, a.locationFields(), a.existingVaultFields(), a.credentialFields())
+	return &form.Form{
 		Title: "Add a vault", Button: "Add vault",
 		Intro: []string{
 			"A vault keeps encrypted copies of your shares on any disk, on an SSH server or in an S3 bucket. It needs no second appliance.",
 			"Mount the disk or create the bucket first. Next, you get a recovery sheet with the key.",
 		},
-		Fields: withLocation(param(r, locationInput), fields), warn: s.warnOfTakeover(a), submit: s.submitVault(a, add),
+		Fields: withLocation(param(r, locationInput), fields), Warn: s.warnOfTakeover(a), Submit: s.submitVault(a, add),
 	}, nil
 }
 
 // submitVault returns a function that calls add, in a job if it opens an existing vault.
-func (s *Server) submitVault(a *vaultAccess, add func(context.Context) (outcome, error)) func(context.Context) (outcome, error) {
-	return func(ctx context.Context) (outcome, error) {
+func (s *Server) submitVault(a *vaultAccess, add func(context.Context) (form.Outcome, error)) func(context.Context) (form.Outcome, error) {
+	return func(ctx context.Context) (form.Outcome, error) {
 		if a.Key == "" { // a new vault has nothing to read, and its sheet must follow
 			return add(ctx)
 		}
-		return s.jobs.run(ctx, "Opening vault "+a.Name, func(ctx context.Context, _ *job) (outcome, error) { return add(ctx) })
+		return s.jobs.run(ctx, "Opening vault "+a.Name, func(ctx context.Context, _ *job) (form.Outcome, error) { return add(ctx) })
 	}
 }
 
-func vaultAdded(change control.VaultChange) outcome {
+func vaultAdded(change control.VaultChange) form.Outcome {
 	name := change.Vault.Name
-	result := outcome{Notice: "Opened vault " + name, next: vaultURL(name), leadsOn: true}
+	result := form.Outcome{Notice: "Opened vault " + name, Next: vaultURL(name), LeadsOn: true}
 	switch {
 	case change.Created:
 		result.Notice = "Created vault " + name
@@ -61,12 +62,12 @@ func vaultAdded(change control.VaultChange) outcome {
 		result.Notice = "Updated vault " + name
 	}
 	if change.Sheet != nil {
-		result.next = sheetURL(name)
+		result.Next = sheetURL(name)
 	}
 	return withWarnings(result, change.Warnings)
 }
 
-func (s *Server) changeVault(r *http.Request) (*form, error) {
+func (s *Server) changeVault(r *http.Request) (*form.Form, error) {
 	v, err := s.vaultOf(r)
 	if err != nil {
 		return nil, err
@@ -78,36 +79,38 @@ func (s *Server) changeVault(r *http.Request) (*form, error) {
 		fields = append(fields, readDataField(v.ReadData, &a.ReadData))
 	}
 	if v.Location == "" { // its local files cannot be read
-		fields = append(fields, keyField("From the recovery sheet.", into(&a.Key, required)))
+		fields = append(fields, keyField("From the recovery sheet.", form.Into(&a.Key, form.Required)))
 	}
-	takeOver := checkbox("take-over", takeOverLabel, &a.TakeOver)
+	takeOver := form.Checkbox("take-over", takeOverLabel, &a.TakeOver)
 	takeOver.Advanced = v.State != control.VaultTakenOver
-	change := func(ctx context.Context, _ *job) (outcome, error) {
+	change := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)
 		if err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
 		result := vaultAdded(change)
-		result.next = vaultURL(v.Name)
+		result.Next = vaultURL(v.Name)
 		if change.Vault.Location != v.Location {
 			result.Details = append(result.Details, "The location has changed, so print the recovery sheet again.")
 		}
 		return result, nil
 	}
-	return &form{
-		Title: "Credentials and location of " + v.Name, Button: "Save", warn: s.warnOfTakeover(a),
+	return &form.Form{
+		Title: "Credentials and location of " + v.Name, Button: "Save", Warn: s.warnOfTakeover(a),
 		Fields: withLocation(cmp.Or(param(r, locationInput), v.Location), append(fields, takeOver)),
 		Intro:  []string{"This moves no data. A new location must hold the files of this vault already."},
-		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Opening vault "+v.Name, change) },
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return s.jobs.run(ctx, "Opening vault "+v.Name, change)
+		},
 	}, nil
 }
 
-func readDataField(current bool, to **bool) *field {
+func readDataField(current bool, to **bool) *form.Field {
 	const sample, all = "sample", "all"
-	f := &field{
-		Name: "reads", Label: "Scheduled checks read", Kind: selectField, Value: sample, Help: "Providers charge for downloads.",
-		Options: []option{{sample, "A sample of the data"}, {all, "All data"}},
-		read: func(_, text string) error {
+	f := &form.Field{
+		Name: "reads", Label: "Scheduled checks read", Kind: form.SelectField, Value: sample, Help: "Providers charge for downloads.",
+		Options: []form.Option{{Value: sample, Label: "A sample of the data"}, {Value: all, Label: "All data"}},
+		Read: func(_, text string) error {
 			*to = new(text == all)
 			return nil
 		},
@@ -118,36 +121,36 @@ func readDataField(current bool, to **bool) *field {
 	return f
 }
 
-func (s *Server) confirmVault(v control.Vault) *form {
+func (s *Server) confirmVault(v control.Vault) *form.Form {
 	req := control.ConfirmVault{Vault: v.Name}
-	key := keyField("", into(&req.Key, required))
-	key.survivesError = false
-	return &form{
+	key := keyField("", form.Into(&req.Key, form.Required))
+	key.SurvivesError = false
+	return &form.Form{
 		Title: "Confirm the recovery key of " + v.Name, Button: "Confirm key",
 		Intro:  []string{"Type the key from the sheet that you printed or wrote down. The vault counts as a copy only after this."},
-		Fields: []*field{key},
-		submit: func(ctx context.Context) (outcome, error) {
+		Fields: []*form.Field{key},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			next, err := s.afterConfirmation(ctx, v)
 			if err != nil {
-				return outcome{}, err
+				return form.Outcome{}, err
 			}
 			_, err = s.API.ConfirmVault(ctx, req)
-			return outcome{Notice: "The key is right. Vault " + v.Name + " counts as a copy", next: next}, err
+			return form.Outcome{Notice: "The key is right. Vault " + v.Name + " counts as a copy", Next: next}, err
 		},
 	}
 }
 
-func (s *Server) rekeyVault(v control.Vault) *form {
-	return &form{
+func (s *Server) rekeyVault(v control.Vault) *form.Form {
+	return &form.Form{
 		Title: "Replace the recovery key of " + v.Name + "?", Button: "Make a new key",
 		Intro: []string{
 			"You get a new recovery sheet. The old key works until you have confirmed the new one.",
 			"That helps against a lost sheet, but " + say.RekeyLimits + ".",
 		},
-		submit: func(ctx context.Context) (outcome, error) {
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.RekeyVault(ctx, control.RekeyVault{Vault: v.Name})
 			unsaid := slices.DeleteFunc(change.Warnings, func(warning string) bool { return warning == say.RekeyLimits })
-			return withWarnings(outcome{Notice: "Added a new key to vault " + v.Name, next: sheetURL(v.Name), leadsOn: true}, unsaid), err
+			return withWarnings(form.Outcome{Notice: "Added a new key to vault " + v.Name, Next: sheetURL(v.Name), LeadsOn: true}, unsaid), err
 		},
 	}
 }
@@ -172,62 +175,68 @@ func (s *Server) afterConfirmation(ctx context.Context, v control.Vault) (string
 	return link(page, "do", "protect", "to", s.API.Name()+":"+v.Pool), nil
 }
 
-func (s *Server) checkVault(v control.Vault) *form {
+func (s *Server) checkVault(v control.Vault) *form.Form {
 	req := control.CheckVault{Vault: v.Name}
-	readAll := checkbox("read-data", "Read all data instead of a sample", &req.ReadData)
+	readAll := form.Checkbox("read-data", "Read all data instead of a sample", &req.ReadData)
 	if isRemote(v) {
 		readAll.Help = "This downloads " + s.locale().Amount(v.StoredBytes) + ", which a provider may charge for."
 	}
-	check := func(ctx context.Context, j *job) (outcome, error) {
+	check := func(ctx context.Context, j *job) (form.Outcome, error) {
 		if err := s.API.CheckVault(ctx, req, j.follow); err != nil {
-			return outcome{}, errors.Join(err, s.stopIfCancelled(ctx, v))
+			return form.Outcome{}, errors.Join(err, s.stopIfCancelled(ctx, v))
 		}
 		result := j.Operation().Checked
 		if result == nil {
-			return outcome{}, errJobCancelled
+			return form.Outcome{}, errJobCancelled
 		}
-		return outcome{Notice: s.style().VaultCheck(v.Name, *result)}, nil
+		return form.Outcome{Notice: s.style().VaultCheck(v.Name, *result)}, nil
 	}
-	return &form{
-		Title: "Check vault " + v.Name, Button: "Check", Fields: []*field{readAll},
-		Intro:  []string{"This looks for missing or altered files, and repairs what it can."},
-		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Checking vault "+v.Name, check) },
+	return &form.Form{
+		Title: "Check vault " + v.Name, Button: "Check", Fields: []*form.Field{readAll},
+		Intro: []string{"This looks for missing or altered files, and repairs what it can."},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return s.jobs.run(ctx, "Checking vault "+v.Name, check)
+		},
 	}
 }
 
-func (s *Server) pruneVault(v control.Vault) *form {
+func (s *Server) pruneVault(v control.Vault) *form.Form {
 	req := control.PruneVault{Vault: v.Name}
-	prune := func(ctx context.Context, j *job) (outcome, error) {
+	prune := func(ctx context.Context, j *job) (form.Outcome, error) {
 		if err := s.API.PruneVault(ctx, req, j.follow); err != nil {
-			return outcome{}, errors.Join(err, s.stopIfCancelled(ctx, v))
+			return form.Outcome{}, errors.Join(err, s.stopIfCancelled(ctx, v))
 		}
 		result := j.Operation().Pruned
 		if result == nil {
-			return outcome{}, errJobCancelled
+			return form.Outcome{}, errJobCancelled
 		}
-		return outcome{Notice: s.style().VaultPrune(v.Name, *result, req.DryRun)}, nil
+		return form.Outcome{Notice: s.style().VaultPrune(v.Name, *result, req.DryRun)}, nil
 	}
-	return &form{
+	return &form.Form{
 		Title: "Prune vault " + v.Name, Button: "Prune",
 		Intro: []string{"This frees the space of the restore points that were deleted. It deletes no restore point."},
 		// The dry run reads every directory in the vault, which takes too long for a preview.
-		Fields: []*field{checkbox("dry-run", "Only work out how much it would free", &req.DryRun)},
-		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Pruning vault "+v.Name, prune) },
+		Fields: []*form.Field{form.Checkbox("dry-run", "Only work out how much it would free", &req.DryRun)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return s.jobs.run(ctx, "Pruning vault "+v.Name, prune)
+		},
 	}
 }
 
-func (s *Server) unlockVault(v control.Vault) *form {
-	unlock := func(ctx context.Context, _ *job) (outcome, error) {
+func (s *Server) unlockVault(v control.Vault) *form.Form {
+	unlock := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		change, err := s.API.UnlockVault(ctx, control.UnlockVault{Vault: v.Name})
-		return withWarnings(outcome{Notice: say.VaultUnlock(change), next: vaultURL(v.Name)}, change.Warnings), err
+		return withWarnings(form.Outcome{Notice: say.VaultUnlock(change), Next: vaultURL(v.Name)}, change.Warnings), err
 	}
-	return &form{
+	return &form.Form{
 		Title: "Unlock vault " + v.Name + "?", Button: "Unlock",
 		Intro: []string{
 			"This removes the lock that a lost appliance has left, which otherwise expires after 30 minutes.",
 			"It takes 15 seconds. If that appliance is still at work in the vault, it stops.",
 		},
-		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Unlocking vault "+v.Name, unlock) },
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return s.jobs.run(ctx, "Unlocking vault "+v.Name, unlock)
+		},
 	}
 }
 
@@ -239,16 +248,16 @@ func (s *Server) stopIfCancelled(ctx context.Context, v control.Vault) error {
 	return s.API.CheckVault(context.WithoutCancel(ctx), control.CheckVault{Vault: v.Name, Cancel: true}, nil)
 }
 
-func (s *Server) stopVaultWork(v control.Vault) *form {
-	return &form{
+func (s *Server) stopVaultWork(v control.Vault) *form.Form {
+	return &form.Form{
 		Title: "Stop checking or pruning vault " + v.Name + "?", Button: "Stop", Intro: []string{"Nothing is lost."},
-		submit: func(ctx context.Context) (outcome, error) {
-			return done("Stopped the work on vault %s.", v.Name), s.API.CheckVault(ctx, control.CheckVault{Vault: v.Name, Cancel: true}, nil)
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			return form.Done("Stopped the work on vault %s.", v.Name), s.API.CheckVault(ctx, control.CheckVault{Vault: v.Name, Cancel: true}, nil)
 		},
 	}
 }
 
-func (s *Server) removeVault(r *http.Request) (*form, error) {
+func (s *Server) removeVault(r *http.Request) (*form.Form, error) {
 	name := param(r, "vault")
 	isLost := param(r, "lost") != ""
 	would, err := s.API.RemoveVault(r.Context(), control.RemoveVault{Vault: name, Lost: isLost, Dry: dryRun})
@@ -259,17 +268,17 @@ func (s *Server) removeVault(r *http.Request) (*form, error) {
 	for _, warning := range would.Warnings {
 		intro = append(intro, "Warning: "+s.plain(warning)+".")
 	}
-	return &form{
-		Title: "Remove vault " + name + "?", Button: "Remove vault", Danger: true, Intro: intro, Fields: []*field{confirmation(name)},
-		submit: func(ctx context.Context) (outcome, error) {
+	return &form.Form{
+		Title: "Remove vault " + name + "?", Button: "Remove vault", Danger: true, Intro: intro, Fields: []*form.Field{form.Confirmation(name)},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RemoveVault(ctx, control.RemoveVault{Vault: name, Lost: isLost})
-			return outcome{Notice: "Removed vault " + name + " and its key", next: "/places"}, err
+			return form.Outcome{Notice: "Removed vault " + name + " and its key", Next: "/places"}, err
 		},
 	}, nil
 }
 
 // recoverFromVault takes over a vault, and leads to the form that recovers its shares.
-func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
+func (s *Server) recoverFromVault(r *http.Request) (*form.Form, error) {
 	others, err := s.otherAppliances(r.Context())
 	if err != nil {
 		return nil, err
@@ -282,41 +291,41 @@ func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
 		return s.recoverFromDisk(r)
 	}
 	a := &vaultAccess{AddVault: control.AddVault{MustExist: true, TakeOver: true}}
-	asOf := &field{
-		Name: "as-of", Label: "As of", Advanced: true, read: into(&a.AsOf, s.moment),
+	asOf := &form.Field{
+		Name: "as-of", Label: "As of", Advanced: true, Read: form.Into(&a.AsOf, s.moment),
 		Help: "If an attacker has deleted or changed the files in a versioned bucket or at a friend's: a time before that, " +
 			"such as 2027-01-31 18:00. The vault first returns to its state at that time.",
 	}
-	incomplete := checkbox("skip-damaged", "Accept an incomplete state", &a.SkipDamaged)
+	incomplete := form.Checkbox("skip-damaged", "Accept an incomplete state", &a.SkipDamaged)
 	incomplete.Advanced = true
 	incomplete.Help = "A last resort if files of that time have expired. It hides all later files, even intact ones."
-	open := func(ctx context.Context, _ *job) (outcome, error) {
+	open := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		if err := s.checkRecoverable(ctx, *a); err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
 		change, err := s.sendVaultAccess(ctx, a)
 		if err != nil {
-			return outcome{}, err
+			return form.Outcome{}, err
 		}
 		result := vaultAdded(change)
-		result.next = link(vaultURL(change.Vault.Name), "do", "recover")
+		result.Next = link(vaultURL(change.Vault.Name), "do", "recover")
 		result.Hints = step.Hints(step.Recover())
 		if !change.LastWrittenAt.IsZero() {
 			result.Details = append(result.Details, "Its newest restore point is from "+s.locale().When(change.LastWrittenAt)+".")
 		}
 		return result, nil
 	}
-	key := keyField("", into(&a.Key, required))
-	fields := slices.Concat(a.locationFields(), []*field{key}, a.credentialFields(), []*field{asOf, incomplete})
-	return &form{
+	key := keyField("", form.Into(&a.Key, form.Required))
+	fields := slices.Concat(a.locationFields(), []*form.Field{key}, a.credentialFields(), []*form.Field{asOf, incomplete})
+	return &form.Form{
 		Title: "Recover from a vault", Button: "Open the vault",
 		Intro: []string{
 			"Enter the location and the key from the recovery sheet. You see what the vault holds before anything changes.",
 			"If an attacker has emptied the vault, set “As of” under the advanced settings.",
 		},
 		Fields: withLocation(param(r, locationInput), fields),
-		warn:   s.warnOfTakeover(a),
-		submit: func(ctx context.Context) (outcome, error) {
+		Warn:   s.warnOfTakeover(a),
+		Submit: func(ctx context.Context) (form.Outcome, error) {
 			result, err := s.jobs.run(ctx, "Opening the vault", open)
 			result.Hints = nil // only the result of a job in the background needs a button to go on
 			return result, err
@@ -326,7 +335,7 @@ func (s *Server) recoverFromVault(r *http.Request) (*form, error) {
 
 // moment validates an optional time.
 func (s *Server) moment(what, text string) (string, error) {
-	text, err := trimmed(what, text)
+	text, err := form.Trimmed(what, text)
 	if err != nil || text == "" {
 		return "", err
 	}

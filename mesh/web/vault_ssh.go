@@ -7,31 +7,33 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
 	"btrmesh/vault/sftp"
 )
 
 func (a *vaultAccess) isSSH() bool { return storageOf(a.Location) == onSSHServer }
 
 // sshAccountFields take the place of the locationFields in the form for an SSH server. folder is the proposed path.
-func (a *vaultAccess) sshAccountFields(folder string) (server, user, path *field) {
+func (a *vaultAccess) sshAccountFields(folder string) (server, user, path *form.Field) {
 	var at sftp.Location
-	server = &field{
+	server = &form.Field{
 		Name: "server", Label: "Server", Help: "Its name or address, and its port unless that is 22: box.example.org:23.",
-		codes: []string{problem.CodePoolAbsent}, conceal: hasPassword,
-		read: func(_, text string) (err error) {
+		Codes: []string{problem.CodePoolAbsent}, Conceal: hasPassword,
+		Read: func(_, text string) (err error) {
 			at.Account, err = parseSSHServer(strings.TrimSpace(text))
 			a.Location = at.String() // the fields for the login check its kind
 			return err
 		},
 	}
-	user = &field{Name: "user", Label: "User name", read: func(what, text string) (err error) {
-		at.User, err = required(what, cmp.Or(strings.TrimSpace(text), at.User))
+	user = &form.Field{Name: "user", Label: "User name", Read: func(what, text string) (err error) {
+		at.User, err = form.Required(what, cmp.Or(strings.TrimSpace(text), at.User))
 		return err
 	}}
-	path = &field{
-		Name: "folder", Label: "Folder", Value: folder, Default: folder, codes: []string{problem.CodeVaultNotFound},
+	path = &form.Field{
+		Name: "folder", Label: "Folder", Value: folder, Default: folder, Codes: []string{problem.CodeVaultNotFound},
 		Help: "In the account's home, unless it starts with a slash. A Synology needs /SHARED-FOLDER/" + folder + ".",
-		read: func(_, text string) error {
+		Read: func(_, text string) error {
 			at.Path = strings.TrimSpace(text)
 			a.Location = at.String()
 			if at.Host == "" || at.User == "" { // their fields have the error
@@ -68,15 +70,15 @@ func parseSSHServer(text string) (sftp.Account, error) {
 
 var onlySSH = []storageKind{onSSHServer}
 
-func (a *vaultAccess) sshPasswordField() *field {
+func (a *vaultAccess) sshPasswordField() *form.Field {
 	help := "Only for an SSH server. Leave it empty to get a key that you install on the server."
 	if strings.HasPrefix(a.knownLocation, sftp.Scheme) {
 		help = "Leave it empty to keep the present login."
 	}
-	return &field{
-		Name: "ssh-password", Label: "SSH password", Kind: secretField, OneOfSeveral: true, Help: help,
-		codes: []string{problem.CodeLoginNeeded}, ask: askToInstallKey, survivesError: true, storages: onlySSH,
-		read: func(_, password string) error {
+	return &form.Field{
+		Name: "ssh-password", Label: "SSH password", Kind: form.SecretField, OneOfSeveral: true, Help: help,
+		Codes: []string{problem.CodeLoginNeeded}, Ask: askToInstallKey, SurvivesError: true, Variants: onlySSH,
+		Read: func(_, password string) error {
 			if password == "" {
 				return nil
 			}
@@ -85,12 +87,12 @@ func (a *vaultAccess) sshPasswordField() *field {
 	}
 }
 
-func (a *vaultAccess) sshKeyField() *field {
-	return &field{
-		Name: "ssh-key", Label: "SSH private key", Kind: linesField, Advanced: true,
+func (a *vaultAccess) sshKeyField() *form.Field {
+	return &form.Field{
+		Name: "ssh-key", Label: "SSH private key", Kind: form.LinesField, Advanced: true,
 		Help:    "Instead of the password: the text of a key file without a passphrase.",
-		conceal: func(string) bool { return true }, survivesError: true, storages: onlySSH,
-		read: func(_, key string) error {
+		Conceal: func(string) bool { return true }, SurvivesError: true, Variants: onlySSH,
+		Read: func(_, key string) error {
 			if key == "" {
 				return nil
 			}
@@ -115,11 +117,11 @@ func (a *vaultAccess) setSSHLogin(credentials string) error {
 
 const hostKeyInput = "host-key"
 
-func (a *vaultAccess) hostKeyField() *field {
-	return &field{
-		Name: hostKeyInput, Label: "Host key", Advanced: true, storages: onlySSH,
+func (a *vaultAccess) hostKeyField() *form.Field {
+	return &form.Field{
+		Name: hostKeyInput, Label: "Host key", Advanced: true, Variants: onlySSH,
 		Help: "The fingerprint of the SSH server, if you know it. It begins with SHA256, and a recovery sheet has it.",
-		read: into(&a.HostKey, trimmed), codes: []string{problem.CodeHostKeyNeeded}, ask: a.askForHostKey,
+		Read: form.Into(&a.HostKey, form.Trimmed), Codes: []string{problem.CodeHostKeyNeeded}, Ask: a.askForHostKey,
 	}
 }
 
@@ -127,20 +129,20 @@ func (a *vaultAccess) hostKeyField() *field {
 const enterHostKey = "if it is right, enter it as the host key"
 
 // askForHostKey asks whether the fingerprint that a server has shown is its own.
-func (a *vaultAccess) askForHostKey(refusal *problem.Error) *question {
+func (a *vaultAccess) askForHostKey(refusal *problem.Error) *form.Question {
 	fingerprint := refusal.Args[problem.ArgHostKey]
 	at, err := sftp.ParseLocation(a.Location)
 	if err != nil || fingerprint == "" {
 		return nil
 	}
-	q := &question{
+	q := &form.Question{
 		Title: "Is this the fingerprint of " + at.Host + "?", Code: []string{fingerprint}, Button: "Yes, this is its fingerprint",
 		Text:  "It identifies the server. Your login is sent only after you confirm it.",
-		Param: answerParam(hostKeyInput), Answer: fingerprint,
+		Param: form.AnswerParam(hostKeyInput), Answer: fingerprint,
 	}
 	for _, fact := range seq.Filter(refusal.Facts, func(fact string) bool { return fact != enterHostKey }) {
 		text, command, _ := strings.Cut(fact, ": ")
-		q.Advice = append(q.Advice, advice{capital(text), command})
+		q.Advice = append(q.Advice, form.Advice{Text: say.Capital(text), Command: command})
 	}
 	known, _ := sftp.ParseLocation(a.knownLocation) // the zero value for another kind of storage
 	if expectedAnother := a.HostKey != "" || known.Address() == at.Address(); expectedAnother {
@@ -151,12 +153,12 @@ func (a *vaultAccess) askForHostKey(refusal *problem.Error) *question {
 }
 
 // askToInstallKey shows the public key that a server does not accept yet. It returns nil for a refused password.
-func askToInstallKey(refusal *problem.Error) *question {
+func askToInstallKey(refusal *problem.Error) *form.Question {
 	if refusal.Args[problem.ArgPublicKey] == "" || len(refusal.Facts) < 2 {
 		return nil
 	}
-	return &question{
-		Title: "Add this key on the server", Text: refusal.Msg + " " + capital(refusal.Facts[0]), Code: refusal.Facts[1:],
-		Advice: []advice{{Text: "To log in with a password instead, enter it below"}}, Button: "Try again",
+	return &form.Question{
+		Title: "Add this key on the server", Text: refusal.Msg + " " + say.Capital(refusal.Facts[0]), Code: refusal.Facts[1:],
+		Advice: []form.Advice{{Text: "To log in with a password instead, enter it below"}}, Button: "Try again",
 	}
 }

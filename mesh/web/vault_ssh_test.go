@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"btrmesh/mesh/web/form"
 )
 
 func TestSSHAccountFields(t *testing.T) {
@@ -23,8 +25,8 @@ func TestSSHAccountFields(t *testing.T) {
 	} {
 		a := &vaultAccess{}
 		server, user, folder := a.sshAccountFields("nas-a")
-		f := &formState{form: &form{Fields: []*field{server, user, folder}}}
-		err := f.parse(url.Values{"server": {c.server}, "user": {c.user}, "folder": {c.folder}}, true)
+		f := &form.State{Form: &form.Form{Fields: []*form.Field{server, user, folder}}}
+		err := f.Parse(url.Values{"server": {c.server}, "user": {c.user}, "folder": {c.folder}}, true)
 		if isRefused := err != nil; isRefused != (c.want == "") || !isRefused && a.Location != c.want {
 			t.Errorf("%+v: %q, %v", c, a.Location, err)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 	"btrmesh/vault/s3"
 )
 
@@ -52,8 +53,8 @@ func TestVaultAccess_Credentials(t *testing.T) {
 		},
 	} {
 		a := &vaultAccess{knownLocation: c.known}
-		f := formState{form: &form{Fields: append(a.locationFields(), a.credentialFields()...)}}
-		err := f.parse(url.Values{"location": {c.location}, "access-key": {c.access}, "secret-key": {c.secret}, "region": {c.region}}, true)
+		f := form.State{Form: &form.Form{Fields: append(a.locationFields(), a.credentialFields()...)}}
+		err := f.Parse(url.Values{"location": {c.location}, "access-key": {c.access}, "secret-key": {c.secret}, "region": {c.region}}, true)
 		if (err != nil) != c.isRefused {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -91,3 +91,11 @@ func Counts(words []string) string {
 	}
 	return strings.Join(order, ", ")
 }
+
+// Capital capitalises an ASCII label.
+func Capital(label string) string {
+	if label == "" {
+		return ""
+	}
+	return strings.ToUpper(label[:1]) + label[1:]
+}

@@ -1,8 +1,9 @@
-package web
+package form
 
 import (
 	"crypto/rand"
 	"net/url"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,29 +17,32 @@ type keptSecrets struct {
 	values map[string]string // by field
 }
 
-// restoreSecrets replaces those checkboxes in values with the secrets, unless new ones were typed.
-func (s *session) restoreSecrets(values url.Values, fields []*field) {
-	kept := s.secrets.Load()
+// Secrets keeps the secrets of one browser's last failed form. The zero value is empty. It is safe for concurrent use.
+type Secrets struct{ last atomic.Pointer[keptSecrets] }
+
+// Restore replaces those checkboxes in values with the secrets, unless new ones were typed.
+func (s *Secrets) Restore(values url.Values, fields []*Field) {
+	kept := s.last.Load()
 	for _, f := range fields {
 		checkbox := "keep-typed-" + f.Name
-		if kept != nil && f.survivesError && values.Get(checkbox) == kept.token && values.Get(f.Name) == "" {
+		if kept != nil && f.SurvivesError && values.Get(checkbox) == kept.token && values.Get(f.Name) == "" {
 			values.Set(f.Name, kept.values[f.Name])
 		}
 		values.Del(checkbox)
 	}
 }
 
-// keepSecrets stores the secrets of a form that is shown again.
-func (s *session) keepSecrets(fields []*field) {
+// Keep stores the secrets of a form that is shown again.
+func (s *Secrets) Keep(fields []*Field) {
 	kept := &keptSecrets{token: rand.Text(), values: map[string]string{}}
 	for _, f := range fields {
-		if f.survivesError && f.Value != f.Shown() {
+		if f.SurvivesError && f.Value != f.Shown() {
 			kept.values[f.Name] = f.Value
 			f.KeptAs = kept.token
 		}
 	}
 	if len(kept.values) > 0 {
-		s.secrets.Store(kept)
-		time.AfterFunc(keptFor, func() { s.secrets.CompareAndSwap(kept, nil) })
+		s.last.Store(kept)
+		time.AfterFunc(keptFor, func() { s.last.CompareAndSwap(kept, nil) })
 	}
 }

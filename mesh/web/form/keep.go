@@ -1,4 +1,4 @@
-package web
+package form
 
 import (
 	"net/url"
@@ -8,10 +8,11 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/say"
 )
 
-// keepField shows a retention policy as one number per rule.
-const keepField fieldKind = "keep"
+// KeepField shows a retention policy as one number per rule.
+const KeepField fieldKind = "keep"
 
 // keepInput is the input for one rule of a retention policy.
 type keepInput struct {
@@ -23,16 +24,16 @@ func newKeepInput(rule string) keepInput {
 	if rule == "last" {
 		return keepInput{Rule: rule, Label: "Latest"}
 	}
-	return keepInput{Rule: rule, Label: capital(rule)}
+	return keepInput{Rule: rule, Label: say.Capital(rule)}
 }
 
-// keepGroup is the fieldGroup of a keepField.
-type keepGroup struct {
+// KeepGroup is the fieldGroup of a keepField.
+type KeepGroup struct {
 	posted []keepInput // nil if the request gave no numbers
 	err    error       // why they are no policy
 }
 
-func (g *keepGroup) join(inputs url.Values) string {
+func (g *KeepGroup) Join(inputs url.Values) string {
 	var rules []string
 	for _, rule := range setting.KeepRules() {
 		in := newKeepInput(rule.Name)
@@ -66,7 +67,7 @@ func parseKeepCount(text string) (count int, isValid bool) {
 
 // Inputs returns the numbers for the text of a field. It returns nil if they cannot express the text, which the form
 // then shows as it is.
-func (g *keepGroup) Inputs(text string) []keepInput {
+func (g *KeepGroup) Inputs(text string) []keepInput {
 	if g.posted != nil {
 		return g.posted
 	}
@@ -74,7 +75,7 @@ func (g *keepGroup) Inputs(text string) []keepInput {
 }
 
 // KeepInputs returns the numbers of a keepField, or of the presetField that it has become.
-func (f *field) KeepInputs() []keepInput { return f.counts.Inputs(f.Value) }
+func (f *Field) KeepInputs() []keepInput { return f.counts.Inputs(f.Value) }
 
 func keepInputs(policy string) []keepInput {
 	counts, err := setting.KeepCounts(policy)
@@ -91,21 +92,21 @@ func keepInputs(policy string) []keepInput {
 	return inputs
 }
 
-// asKeepField turns a field for the text of a retention policy into a keepField.
-func asKeepField(f *field) {
-	group := new(keepGroup)
+// AsKeepField turns a field for the text of a retention policy into a keepField.
+func AsKeepField(f *Field) {
+	group := new(KeepGroup)
 	if inputs := keepInputs(f.Value); inputs != nil { // so that unchanged numbers are no edit
 		values := url.Values{}
 		for _, in := range inputs {
 			values.Set(in.Rule, in.Value)
 		}
-		f.Value = new(keepGroup).join(values)
+		f.Value = new(KeepGroup).Join(values)
 	}
-	readText := f.read
-	f.Kind = keepField
+	readText := f.Read
+	f.Kind = KeepField
 	f.Group = group
 	f.counts = group
-	f.read = func(what, text string) error {
+	f.Read = func(what, text string) error {
 		if group.err != nil {
 			return group.err
 		}
@@ -113,8 +114,8 @@ func asKeepField(f *field) {
 	}
 }
 
-// describeKeep returns a policy in words, such as "24 latest, 14 daily".
-func describeKeep(policy string) string {
+// DescribeKeep returns a policy in words, such as "24 latest, 14 daily".
+func DescribeKeep(policy string) string {
 	inputs := keepInputs(policy)
 	if inputs == nil {
 		return policy

@@ -1,4 +1,4 @@
-package web
+package form
 
 import (
 	"maps"
@@ -9,12 +9,12 @@ import (
 // A fieldGroup lets several inputs stand for the text of one field. Their names are that of the field, a dot and a
 // suffix. A request may still give the text itself.
 type fieldGroup interface {
-	// join returns the text for the inputs, which are keyed by their suffix.
-	join(inputs url.Values) string
+	// Join returns the text for the inputs, which are keyed by their suffix.
+	Join(inputs url.Values) string
 }
 
-// joinGroups replaces the inputs of each group in values with the text of its field.
-func joinGroups(values url.Values, fields []*field) {
+// JoinGroups replaces the inputs of each group in values with the text of its field.
+func JoinGroups(values url.Values, fields []*Field) {
 	for _, f := range fields {
 		if f.Group == nil {
 			continue
@@ -28,7 +28,7 @@ func joinGroups(values url.Values, fields []*field) {
 			return isInput
 		})
 		if len(inputs) > 0 && !values.Has(f.Name) {
-			values.Set(f.Name, f.Group.join(inputs))
+			values.Set(f.Name, f.Group.Join(inputs))
 		}
 	}
 }

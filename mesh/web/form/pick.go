@@ -1,4 +1,4 @@
-package web
+package form
 
 import (
 	"net/url"
@@ -8,27 +8,27 @@ import (
 	"btrmesh/internal/problem"
 )
 
-// pickField shows a list of names as checkboxes. Names without a checkbox, such as patterns, stay text.
-const pickField fieldKind = "pick"
+// PickField shows a list of names as checkboxes. Names without a checkbox, such as patterns, stay text.
+const PickField fieldKind = "pick"
 
-// pickGroup is the fieldGroup of a pickField.
-type pickGroup struct {
+// PickGroup is the fieldGroup of a pickField.
+type PickGroup struct {
 	// Any and Some label the choice between an empty list and the ticked names. They are empty if there is no such choice.
 	Any, Some string
 	Other     string // labels the text
 
-	options    []option
-	current    []string
+	Offered    []Option
+	Current    []string
 	wantsSome  bool // the request chose Some
-	parseNames func(what, text string) ([]string, error)
+	ParseNames func(what, text string) ([]string, error)
 }
 
-// newPickField returns a field that edits the names in current and stores them in to.
-func newPickField(name, label string, g *pickGroup, to *[]string) *field {
-	return &field{
-		Name: name, Label: label, Kind: pickField, Group: g, Value: strings.Join(g.current, "\n"),
-		read: func(what, text string) error {
-			names, err := g.parseNames(what, text)
+// NewPickField returns a field that edits the names in current and stores them in to.
+func NewPickField(name, label string, g *PickGroup, to *[]string) *Field {
+	return &Field{
+		Name: name, Label: label, Kind: PickField, Group: g, Value: strings.Join(g.Current, "\n"),
+		Read: func(what, text string) error {
+			names, err := g.ParseNames(what, text)
 			if err == nil && g.wantsSome && len(names) == 0 {
 				return problem.Usage("nothing is ticked. Tick at least one, or choose “%s”.", g.Any)
 			}
@@ -38,7 +38,7 @@ func newPickField(name, label string, g *pickGroup, to *[]string) *field {
 	}
 }
 
-func (g *pickGroup) join(inputs url.Values) string {
+func (g *PickGroup) Join(inputs url.Values) string {
 	if inputs.Get("mode") == "any" {
 		return ""
 	}
@@ -46,17 +46,17 @@ func (g *pickGroup) join(inputs url.Values) string {
 	names := slices.Concat(inputs["ticked"], g.split(inputs.Get("other")))
 	// The order of the checkboxes is no edit.
 	position := func(name string) int {
-		if i := slices.Index(g.current, name); i >= 0 {
+		if i := slices.Index(g.Current, name); i >= 0 {
 			return i
 		}
-		return len(g.current)
+		return len(g.Current)
 	}
 	slices.SortStableFunc(names, func(a, b string) int { return position(a) - position(b) })
 	return strings.Join(slices.Compact(names), "\n")
 }
 
-func (g *pickGroup) split(text string) []string {
-	names, _ := g.parseNames("", text) // the parsers of lists accept all text
+func (g *PickGroup) split(text string) []string {
+	names, _ := g.ParseNames("", text) // the parsers of lists accept all text
 	return names
 }
 
@@ -68,15 +68,15 @@ type picked struct {
 }
 
 type pickedOption struct {
-	option
+	Option
 	Ticked bool
 }
 
 // Picked returns the state of the inputs for the text of a field.
-func (g *pickGroup) Picked(text string) picked {
+func (g *PickGroup) Picked(text string) picked {
 	names := g.split(text)
 	p := picked{IsSome: g.wantsSome || len(names) > 0}
-	for _, o := range g.options {
+	for _, o := range g.Offered {
 		p.Options = append(p.Options, pickedOption{o, slices.Contains(names, o.Value)})
 		names = slices.DeleteFunc(names, func(name string) bool { return name == o.Value })
 	}

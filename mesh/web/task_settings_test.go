@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"testing"
 
+	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
 )
 
@@ -32,8 +33,8 @@ func TestEditSettings_RetentionInputs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		joinGroups(values, e.fields)
-		err = (&formState{form: &form{Fields: e.fields}}).parse(values, true)
+		form.JoinGroups(values, e.fields)
+		err = (&form.State{Form: &form.Form{Fields: e.fields}}).Parse(values, true)
 		got := ""
 		if e.patch.KeepTarget != nil {
 			got = *e.patch.KeepTarget
@@ -43,7 +44,7 @@ func TestEditSettings_RetentionInputs(t *testing.T) {
 			t.Errorf("%s: %q, %v, other changes %+v; want %q", c.posted, got, err, e.patch, c.want)
 		}
 	}
-	if inputs := new(keepGroup).Inputs("last=2,quarterly=4"); inputs != nil {
+	if inputs := new(form.KeepGroup).Inputs("last=2,quarterly=4"); inputs != nil {
 		t.Errorf("numbers %v stand for a rule that they cannot express", inputs)
 	}
 }
