@@ -66,11 +66,10 @@ var systemClockUsers = map[string][]string{
 	"core/pools/usage.go":               {"isBusy", "register"},
 	"readvault.go":                      {"ReadVault"}, // runs without a node
 	"start.go":                          {"Run"},       // supplies the clock of the node
-	"web/access.go":                     {"countOthers"},
 	"web/live.go":                       {"events"},
-	"web/login.go":                      {"checkPassword"},
-	"web/login_link.go":                 {"kindFor", "newLink"},
-	"web/session.go":                    {"begin", "find"},
+	"web/login/link.go":                 {"kindFor", "NewLink"},
+	"web/login/password.go":             {"checkPassword"},
+	"web/login/sessions.go":             {"begin", "Find", "CountOthers"},
 	"web/share_cache.go":                {"content"},
 	"web/found_search.go":               {"searchFiles", "open"},
 }

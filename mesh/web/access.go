@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
+	"btrmesh/mesh/web/login"
 )
 
 // moveDelay lets a browser load the page that announces a new address before the old one closes.
@@ -48,7 +49,7 @@ func (s *Server) accessState(ctx context.Context) (shownAccess, error) {
 	}
 	shown := shownAccess{
 		WebAccess: access, HasPassword: stored.Password.Hash != nil, IsLocal: isLocal(access.Listen),
-		IsConfigured: s.Settings.Listen != "", OwnCertificate: s.Settings.Certificate != "", Others: s.sessions.countOthers(sessionOf(ctx)),
+		IsConfigured: s.Settings.Listen != "", OwnCertificate: s.Settings.Certificate != "", Others: s.sessions.CountOthers(sessionOf(ctx)),
 		Hosts: s.listedHosts(),
 	}
 	if next := s.nextURL.Load(); next != nil {
@@ -57,22 +58,9 @@ func (s *Server) accessState(ctx context.Context) (shownAccess, error) {
 	return shown, nil
 }
 
-// countOthers counts the sessions other than own that have not expired.
-func (s *sessions) countOthers(own *session) (count int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, one := range s.open {
-		if one != own && time.Since(one.used) <= sessionTimeout {
-			count++
-		}
-	}
-	return count
-}
-
 func (s *Server) logOutOthers(*http.Request) (*form.Form, error) {
 	return &form.Form{Title: "Log out all other browsers", Button: "Log out others", Submit: func(ctx context.Context) (form.Outcome, error) {
-		own := sessionOf(ctx)
-		err := s.sessions.end(func(one *session) bool { return one != own })
+		err := s.sessions.EndOthers(sessionOf(ctx))
 		return form.Done("Logged out all other browsers."), err
 	}}, nil
 }
@@ -86,7 +74,7 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 	var current string
 	wanted := &form.Field{
 		Name: "new-password", Label: "New password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "new-password", User: s.API.Name()},
-		Help: "At least " + strconv.Itoa(minPasswordLength) + " characters.", Read: form.Into(&req.Password, form.Verbatim), Codes: []string{problem.CodeUsage},
+		Help: "At least " + strconv.Itoa(login.MinPasswordLength) + " characters.", Read: form.Into(&req.Password, form.Verbatim), Codes: []string{problem.CodeUsage},
 	}
 	repeated := &form.Field{Name: "repeated-password", Label: "Repeat the new password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "new-password"}}
 	repeated.Read = func(_, text string) error {
@@ -109,7 +97,7 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 	}
 	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		if stored.Password.Hash != nil {
-			if err := s.sessions.checkPassword(current, stored.Password); err != nil {
+			if err := s.sessions.CheckPassword(current); err != nil {
 				return form.Outcome{}, problem.Errorf(problem.CodeNeedsRoot, "%s", problem.AsError(err).Msg)
 			}
 		}

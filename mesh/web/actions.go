@@ -170,7 +170,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 		s.inSetup(built)
 	}
 	form.JoinGroups(r.Form, built.Fields)
-	sessionOf(r.Context()).secrets.Restore(r.Form, built.Fields)
+	sessionOf(r.Context()).Data.secrets.Restore(r.Form, built.Fields)
 	form.ApplyAnswers(r.Form, built.Fields)
 	f := &form.State{Form: built, Action: form.ActionURL(r, built), Back: v.url(r)}
 	f.Narrow(r)
@@ -183,12 +183,12 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	} else if submitted {
 		s.jobs.closeSuccesses()
 		result, err := f.Run(ctx, r.PostFormValue("confirmed"))
-		s.Log.Info("web UI action", "do", action, "path", r.URL.Path, "login", sessionOf(ctx).name, "err", err)
+		s.Log.Info("web UI action", "do", action, "path", r.URL.Path, "login", sessionOf(ctx).Name, "err", err)
 		if err == nil {
 			if err := s.recordEndOfSetup(ctx); err != nil {
 				s.Log.Warn("end of the set-up not recorded", "err", err)
 			}
-			sessionOf(ctx).outcome.Store(&result)
+			sessionOf(ctx).Data.outcome.Store(&result)
 			s.redirect(w, r, cmp.Or(result.Next, f.Back))
 			return
 		}
@@ -197,7 +197,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 		}
 	}
 	if submitted {
-		sessionOf(ctx).secrets.Keep(built.Fields)
+		sessionOf(ctx).Data.secrets.Keep(built.Fields)
 	}
 	f.LoadPreview(ctx, invalid)
 	s.write(w, r, "form", status, page{Tab: v.tab, Data: f})

@@ -28,7 +28,7 @@ func (s *Server) appliances(r *http.Request) (any, error) {
 // sessionInvite returns the invite that this session has created, with its code and an address. It returns nil if there
 // is none, or if the daemon has forgotten it.
 func (s *Server) sessionInvite(r *http.Request) (*control.Invite, error) {
-	made := sessionOf(r.Context()).invite.Load()
+	made := sessionOf(r.Context()).Data.invite.Load()
 	if made == nil {
 		return nil, nil
 	}

@@ -33,7 +33,7 @@ func (s *Server) invite(r *http.Request) (*form.Form, error) {
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.Invite(ctx, req)
 			if err == nil {
-				sessionOf(ctx).invite.Store(&made)
+				sessionOf(ctx).Data.invite.Store(&made)
 			}
 			return form.Outcome{Next: "/appliances#pair"}, err
 		},

@@ -98,7 +98,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	disableProxyBuffering(w)
 	for before := (rendering{}); ; {
 		_, news := s.API.Events.After(newest)
-		shared, err, _ := sessionOf(r.Context()).renderings.Do(page, func() (any, error) { return s.rendering(r, page) })
+		shared, err, _ := sessionOf(r.Context()).Data.renderings.Do(page, func() (any, error) { return s.rendering(r, page) })
 		now, _ := shared.(rendering)
 		if err != nil {
 			return

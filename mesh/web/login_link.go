@@ -2,44 +2,25 @@ package web
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/subtle"
 	"net"
 	"time"
 
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/login"
 )
 
-// linkKind says what a one-time link does.
-type linkKind uint8
-
-const (
-	invalidLink  linkKind = iota
-	loginLink             // logs in at once
-	passwordLink          // asks for a new password, and then logs in
-)
-
-func (k linkKind) lifetime() time.Duration {
-	if k == passwordLink {
-		return 15 * time.Minute // the owner first has to deal with the browser's warning about the certificate
+// SetPassword sets the password that lets users without root access log in. It ends all links and sessions.
+func (s *Server) SetPassword(ctx context.Context, req control.SetWebPassword) (control.WebAccess, error) {
+	if err := s.sessions.SetPassword(req.Password); err != nil {
+		return control.WebAccess{}, err
 	}
-	return time.Minute
-}
-
-// oneTimeLink is the newest link. A further one replaces it.
-type oneTimeLink struct {
-	kind   linkKind
-	secret string
-	until  time.Time
-}
-
-// kindFor returns the kind of the link if it has that secret and has not expired, and otherwise invalidLink.
-func (l oneTimeLink) kindFor(secret string) linkKind {
-	if subtle.ConstantTimeCompare([]byte(secret), []byte(l.secret)) == 0 || time.Now().After(l.until) {
-		return invalidLink
+	if _, err := s.access(); err != nil { // the configured address may have been waiting for a password
+		if err := s.restart(ctx); err != nil {
+			return control.WebAccess{}, fail.WebOff(err.Error())
+		}
 	}
-	return l.kind
+	return s.access()
 }
 
 // Link creates a one-time login link, replacing any previous one.
@@ -47,7 +28,7 @@ func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
 	if err := s.awaitStart(); err != nil {
 		return control.WebLink{}, err
 	}
-	return s.newLink(loginLink)
+	return s.newLink(login.LoginLink)
 }
 
 // SetUp opens the web UI to the network, unless the configuration file sets its address, and creates a one-time link
@@ -65,7 +46,7 @@ func (s *Server) SetUp(ctx context.Context, _ control.None) (control.WebLink, er
 			return control.WebLink{}, err
 		}
 	}
-	return s.newLink(passwordLink)
+	return s.newLink(login.PasswordLink)
 }
 
 // onNetwork returns the listen address that makes a stored one reachable from other machines.
@@ -90,7 +71,7 @@ func (s *Server) awaitStart() error {
 	}
 }
 
-func (s *Server) newLink(kind linkKind) (control.WebLink, error) {
+func (s *Server) newLink(kind login.LinkKind) (control.WebLink, error) {
 	at, err := s.access()
 	if err != nil {
 		return control.WebLink{}, err
@@ -98,29 +79,8 @@ func (s *Server) newLink(kind linkKind) (control.WebLink, error) {
 	if at.URL == "" {
 		return control.WebLink{}, fail.WebOff("it is disabled")
 	}
-	s.sessions.mu.Lock()
-	defer s.sessions.mu.Unlock()
-	s.sessions.link = oneTimeLink{kind: kind, secret: rand.Text(), until: time.Now().Add(kind.lifetime())}
 	return control.WebLink{
-		URL: at.URL + "login?link=" + s.sessions.link.secret, ExpiresAt: s.API.Now().Add(kind.lifetime()).Truncate(time.Second),
+		URL: at.URL + "login?link=" + s.sessions.NewLink(kind), ExpiresAt: s.API.Now().Add(kind.Lifetime()).Truncate(time.Second),
 		IsLocal: isLocal(at.Listen), Fingerprint: at.Fingerprint,
 	}, nil
-}
-
-// kindOfLink looks a link up without using it.
-func (s *sessions) kindOfLink(secret string) linkKind {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.link.kindFor(secret)
-}
-
-// useLink reports whether secret belongs to a valid link of that kind, and if so invalidates the link.
-func (s *sessions) useLink(secret string, kind linkKind) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.link.kindFor(secret) != kind {
-		return false
-	}
-	s.link = oneTimeLink{}
-	return true
 }

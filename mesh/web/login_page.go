@@ -6,11 +6,26 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/singleflight"
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
+	"btrmesh/mesh/web/form"
+	"btrmesh/mesh/web/login"
 )
+
+// browserState is what the pages remember about a browser that is logged in.
+type browserState struct {
+	outcome    atomic.Pointer[form.Outcome]   // result of the last action, shown once
+	invite     atomic.Pointer[control.Invite] // last invite created, including its code; may be nil
+	secrets    form.Secrets
+	renderings singleflight.Group // shares page renderings between tabs
+}
+
+type session = login.Session[browserState]
 
 type sessionKey struct{}
 
@@ -29,11 +44,7 @@ func (s *Server) findSession(r *http.Request) *session {
 	if err != nil {
 		return nil
 	}
-	one, err := s.sessions.find(c.Value)
-	if err != nil {
-		s.Log.Warn("web UI session not renewed", "err", err)
-	}
-	return one
+	return s.sessions.Find(c.Value)
 }
 
 // loginURL returns the login page that leads on to the page next.
@@ -72,17 +83,17 @@ func (s *Server) loggedIn(next http.Handler) http.Handler {
 // shownLogin is the data of the login page.
 type shownLogin struct {
 	Next string // the page that follows
-	Link string // the secret of a passwordLink; if set, the page asks for a new password
+	Link string // the secret of a login.PasswordLink; if set, the page asks for a new password
 }
 
-// login starts a session for a valid one-time link or password. Otherwise it shows the login form.
-func (s *Server) login(w http.ResponseWriter, r *http.Request) {
+// logIn starts a session for a valid one-time link or password. Otherwise it shows the login form.
+func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
 	link := r.FormValue("link")
-	how, err := s.authenticate(r, link)
-	if how == "" {
+	how, cookie, err := s.authenticate(r, link)
+	if cookie == "" {
 		shown := shownLogin{Next: afterLogin(r)}
-		if s.sessions.kindOfLink(link) == passwordLink {
+		if s.sessions.KindOfLink(link) == login.PasswordLink {
 			shown.Link = link
 		}
 		p := page{Data: shown}
@@ -93,65 +104,38 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	event.Login(how, r.RemoteAddr).Publish(s.Log)
-	secret, err := s.sessions.begin(how + " from " + r.RemoteAddr)
-	if err != nil {
-		s.Log.Warn("web UI session will not survive a restart", "err", err)
-	}
 	http.SetCookie(w, &http.Cookie{
-		Name: s.cookie(), Value: secret, Path: s.Settings.BasePath + "/",
+		Name: s.cookie(), Value: cookie, Path: s.Settings.BasePath + "/",
 		HttpOnly: true, Secure: overHTTPS(r), SameSite: http.SameSiteStrictMode,
 	})
 	s.redirect(w, r, afterLogin(r))
 }
 
-// authenticate returns the method by which r logs in, or "". That comes without an error if r only asks for the form.
-func (s *Server) authenticate(r *http.Request, link string) (how string, err error) {
+// authenticate returns the method by which r logs in, and the cookie of its new session. It returns neither a cookie nor
+// an error if r only asks for the form.
+func (s *Server) authenticate(r *http.Request, link string) (how, cookie string, err error) {
+	const byLink, byPassword = "link", "password"
+	from := " from " + r.RemoteAddr
 	isPost := r.Method == http.MethodPost
 	switch {
 	case isPost && r.PostForm.Has("new-password"):
-		if err := s.setPasswordByLink(r.Context(), link, r.PostFormValue("new-password")); err != nil {
-			return "", err
-		}
-		return "link", nil
+		cookie, err = s.sessions.SetPasswordWithLink(link, r.PostFormValue("new-password"), byLink+from)
+		return byLink, cookie, err
 	case isPost:
-		if err := s.checkLogin(r.PostFormValue("password")); err != nil {
+		cookie, err = s.sessions.LogInWithPassword(r.PostFormValue("password"), byPassword+from)
+		if err != nil {
 			event.LoginRefused(r.RemoteAddr).Publish(s.Log)
-			return "", err
 		}
-		return "password", nil
-	case link == "", r.Method == http.MethodHead, s.sessions.kindOfLink(link) == passwordLink:
-		return "", nil
-	case s.sessions.useLink(link, loginLink):
-		return "link", nil
+		return byPassword, cookie, err
+	case link == "", r.Method == http.MethodHead, s.sessions.KindOfLink(link) == login.PasswordLink:
+		return "", "", nil
 	}
-	return "", linkExpired()
-}
-
-func linkExpired() error { return problem.Usage("this link has expired or was already used.") }
-
-func (s *Server) checkLogin(password string) error {
-	stored, err := s.stored()
-	if err != nil {
-		return err
-	}
-	return s.sessions.checkPassword(password, stored.Password)
-}
-
-// setPasswordByLink uses up the link only for a password that is acceptable.
-func (s *Server) setPasswordByLink(ctx context.Context, link, password string) error {
-	if err := checkNewPassword(password); err != nil {
-		return err
-	}
-	if !s.sessions.useLink(link, passwordLink) {
-		return linkExpired()
-	}
-	_, err := s.SetPassword(ctx, control.SetWebPassword{Password: password})
-	return err
+	cookie, err = s.sessions.LogInWithLink(link, byLink+from)
+	return byLink, cookie, err
 }
 
 func (s *Server) logout(w http.ResponseWriter, r *http.Request) {
-	own := sessionOf(r.Context())
-	if err := s.sessions.end(func(one *session) bool { return one == own }); err != nil {
+	if err := s.sessions.End(sessionOf(r.Context())); err != nil {
 		s.fail(w, r, problem.AsError(err))
 		return
 	}

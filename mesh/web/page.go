@@ -119,7 +119,7 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	if p.Tab != "" {
 		p.Jobs = s.jobs.list()
 		if _, isOpen := w.(*buffer); !isOpen {
-			p.Outcome = sessionOf(r.Context()).outcome.Swap(nil)
+			p.Outcome = sessionOf(r.Context()).Data.outcome.Swap(nil)
 			p.Jobs = s.jobs.listForNewPage()
 		}
 		p.Operations = s.otherOperations(p.Jobs)

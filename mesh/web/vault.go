@@ -106,7 +106,7 @@ func (s *Server) recoverySheet(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Log.Info("recovery sheet shown", "vault", v.Name, "login", sessionOf(r.Context()).name)
+	s.Log.Info("recovery sheet shown", "vault", v.Name, "login", sessionOf(r.Context()).Name)
 	before, after, _ := strings.Cut(strings.Join(say.VaultSheet(sheet, ""), "\n"), sheet.Key)
 	return sheetPage{Vault: v, Before: before, Key: sheet.Key, After: after}, nil
 }

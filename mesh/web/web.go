@@ -23,6 +23,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/login"
 	"btrmesh/state"
 )
 
@@ -65,7 +66,7 @@ type Server struct {
 	templates func() map[string]*template.Template // by the name of the view; parsed for the first page
 	handler   http.Handler
 	pages     http.Handler // the views alone, for live updates
-	sessions  sessions
+	sessions  *login.Sessions[browserState]
 	jobs      jobs
 	previews  *preview.Renderer
 	moves     chan chan error // asks Run to apply a new listen address and reply with the result
@@ -83,7 +84,7 @@ type Server struct {
 // New returns a Server. Call Run to start listening.
 func New(c Config) *Server {
 	s := &Server{
-		Config: c, sessions: sessions{now: c.API.Now, store: c.API.Store}, jobs: jobs{now: c.API.Now, store: c.API.Store, log: c.Log},
+		Config: c, jobs: jobs{now: c.API.Now, store: c.API.Store, log: c.Log},
 		previews: preview.NewRenderer(), moves: make(chan chan error), started: make(chan struct{}),
 	}
 	s.templates = sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath, s.webRoot, s.plain) })
@@ -91,7 +92,7 @@ func New(c Config) *Server {
 	if err != nil {
 		c.Log.Warn("web UI sessions and jobs not read", "err", err)
 	}
-	s.sessions.load(stored.Sessions)
+	s.sessions = login.NewSessions[browserState](c.API.Store, stored.Sessions, c.API.Now, c.Log)
 	s.jobs.load(stored.Jobs)
 	s.pages = s.loggedIn(s.viewRoutes())
 	s.handler = s.routes()
