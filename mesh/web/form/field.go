@@ -28,13 +28,13 @@ type Field struct {
 	Value        string // the current setting, until the user's input replaces it
 	Default      string // stands in for empty input
 	Help         string
-	Options      []Option // of a selectField
+	Options      []Option // of a SelectField
 	Advanced     bool     // collapsed unless it needs attention
 	Error        *problem.Error
 	Group        fieldGroup  // of a field with several inputs
-	Login        *LoginInput // of a secretField for the password of the web UI
-	OneOfSeveral bool        // of a secretField that is next to others, so it gets no user name of its own for password managers
-	IsLegible    bool        // of a secretField that is copied from paper, and therefore shown while it is typed
+	Login        *LoginInput // of a SecretField for the password of the web UI
+	OneOfSeveral bool        // of a SecretField that is next to others, so it gets no user name of its own for password managers
+	IsLegible    bool        // of a SecretField that is copied from paper, and therefore shown while it is typed
 	KeptAs       string      // the token of the keptSecrets that have its input, if any
 
 	Read    Reader

@@ -27,7 +27,7 @@ func newKeepInput(rule string) keepInput {
 	return keepInput{Rule: rule, Label: say.Capital(rule)}
 }
 
-// KeepGroup is the fieldGroup of a keepField.
+// KeepGroup is the fieldGroup of a KeepField.
 type KeepGroup struct {
 	posted []keepInput // nil if the request gave no numbers
 	err    error       // why they are no policy
@@ -74,7 +74,7 @@ func (g *KeepGroup) Inputs(text string) []keepInput {
 	return keepInputs(text)
 }
 
-// KeepInputs returns the numbers of a keepField, or of the presetField that it has become.
+// KeepInputs returns the numbers of a KeepField, or of the presetField that it has become.
 func (f *Field) KeepInputs() []keepInput { return f.counts.Inputs(f.Value) }
 
 func keepInputs(policy string) []keepInput {
@@ -92,7 +92,7 @@ func keepInputs(policy string) []keepInput {
 	return inputs
 }
 
-// AsKeepField turns a field for the text of a retention policy into a keepField.
+// AsKeepField turns a field for the text of a retention policy into a KeepField.
 func AsKeepField(f *Field) {
 	group := new(KeepGroup)
 	if inputs := keepInputs(f.Value); inputs != nil { // so that unchanged numbers are no edit

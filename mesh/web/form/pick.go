@@ -11,7 +11,7 @@ import (
 // PickField shows a list of names as checkboxes. Names without a checkbox, such as patterns, stay text.
 const PickField fieldKind = "pick"
 
-// PickGroup is the fieldGroup of a pickField.
+// PickGroup is the fieldGroup of a PickField.
 type PickGroup struct {
 	// Any and Some label the choice between an empty list and the ticked names. They are empty if there is no such choice.
 	Any, Some string
@@ -60,7 +60,7 @@ func (g *PickGroup) split(text string) []string {
 	return names
 }
 
-// picked is the state of the inputs of a pickField.
+// picked is the state of the inputs of a PickField.
 type picked struct {
 	IsSome  bool
 	Options []pickedOption

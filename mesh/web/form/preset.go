@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// presetField offers the usual values of a setting in a list, and shows the inputs for any other value on request.
+// PresetField offers the usual values of a setting in a list, and shows the inputs for any other value on request.
 const presetField fieldKind = "preset"
 
-// The options of a presetField that are not named after their text.
+// The options of a PresetField that are not named after their text.
 const (
 	currentPreset = "current" // a setting that matches no other option
 	otherPreset   = "other"
@@ -23,7 +23,7 @@ type Preset struct {
 	IsConditional bool
 }
 
-// PresetGroup is the fieldGroup of a presetField.
+// PresetGroup is the fieldGroup of a PresetField.
 type PresetGroup struct {
 	Counts *KeepGroup // the inputs for another value; nil for a line of text
 
@@ -32,7 +32,7 @@ type PresetGroup struct {
 	Chosen    string // the option that the request has chosen, if any
 }
 
-// AsPresetField turns a text field or a keepField into a presetField. normalise returns the usual spelling of a text.
+// AsPresetField turns a text field or a keepField into a PresetField. normalise returns the usual spelling of a text.
 // currentLabel describes the present value, which becomes an option if it is none.
 func AsPresetField(f *Field, presets []Preset, normalise func(string) string, currentLabel string) *PresetGroup {
 	g := &PresetGroup{Counts: f.counts, presets: presets, normalise: normalise}
