@@ -23,7 +23,6 @@ import (
 	"btrmesh/mesh/core/platform"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
-	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/web"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -116,9 +115,6 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		WakeUp:     n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	})
 	n.services.Inventory.Load()
-	if err := shares.Migrate(n.store, n.services.Inventory.PromotedFrom()); err != nil {
-		n.log.Error("share records not stored; they are derived from the tasks until the next start", "err", err)
-	}
 	if err := n.services.Vaults.Load(); err != nil {
 		return nil, err
 	}

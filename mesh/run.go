@@ -20,15 +20,6 @@ func (n *Node) run(ctx context.Context) error {
 	if err := n.services.Source.Recover(); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
-	if err := n.services.Storage.UpgradeGrants(); err != nil {
-		n.log.Warn("cannot upgrade the grants of an earlier release", "err", err)
-	}
-	if err := n.services.Policies.UpgradeTrust(); err != nil {
-		n.log.Warn("cannot keep the holders of an earlier release", "err", err)
-	}
-	if err := n.services.Tasks.UpgradeOverrides(); err != nil {
-		n.log.Warn("cannot upgrade the settings of an earlier release", "err", err)
-	}
 	if err := n.services.Clock.Save(); err != nil {
 		n.log.Warn("cannot store the time of the start", "err", err)
 	}

@@ -8,8 +8,7 @@ import (
 // AlertDelivery records which channels have received the alert about one problem. Code and Subject
 // identify it.
 //
-// It is stored under the appliance's kind, because release eca60df reports keys of an unknown kind
-// as damage. That release checks the value as an Appliance, so the two types share no field number.
+// It is stored under the appliance's kind, and shares no field number with Appliance.
 type AlertDelivery struct {
 	Code     string    `cbor:"101,keyasint,omitzero"`
 	Subject  string    `cbor:"102,keyasint,omitzero"`
@@ -28,11 +27,14 @@ type AlertDelivery struct {
 	Shares       []string `cbor:"114,keyasint,omitzero"` // that the message lists
 	ShareDigests []byte   `cbor:"115,keyasint,omitzero"` // of each share that needs no further alert, 4 bytes of its SHA-256
 	Snoozed      bool     `cbor:"116,keyasint,omitzero"` // it is sent again when its snooze ends
-	EventDigests []byte   `cbor:"293,keyasint,omitzero"` // like ShareDigests, of the keys of events; earlier releases store none
+	EventDigests []byte   `cbor:"293,keyasint,omitzero"` // like ShareDigests, of the keys of events
 }
 
 // AlertDeliveryVersion is the format of the AlertDelivery values that this release writes.
 const AlertDeliveryVersion = 1
+
+// AllChannels in AlertDelivery.Told stands for every channel that is configured when the delivery is next used.
+const AllChannels = "*"
 
 // alertPart follows kindAppliance in the key of an AlertDelivery.
 const alertPart = 0x01

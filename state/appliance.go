@@ -18,7 +18,6 @@ type Appliance struct {
 	Given      string    `cbor:"8,keyasint,omitzero"` // name given at the last start; a rename changes only Name
 	Duplicate  Duplicate `cbor:"9,keyasint,omitzero"`
 	Page       Page      `cbor:"10,keyasint,omitzero"`
-	Alerts     []Alert   `cbor:"11,keyasint,omitzero"` // open alerts of earlier releases; see AlertDelivery
 	Dismissed  []Alert   `cbor:"20,keyasint,omitzero"` // notices that the operator has hidden
 	Site       string    `cbor:"21,keyasint,omitzero"` // names its location; policies spread copies over sites
 	Snoozes    []Snooze  `cbor:"25,keyasint,omitzero"` // may include ended ones
@@ -118,7 +117,7 @@ type AlertReport struct {
 	Reached []string `cbor:"5,keyasint,omitzero"` // recipients of a mail channel
 }
 
-// Alert is a problem that was reported to the operator and not yet reported as resolved.
+// Alert identifies a warning or notice.
 type Alert struct {
 	Code    string `cbor:"1,keyasint,omitzero"`
 	Subject string `cbor:"2,keyasint,omitzero"`

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,7 @@ import (
 // lets its holder impersonate the appliance and must be protected like a password. A backup without
 // the key is usable only where the key file still exists.
 func (s *Store) Backup(identity []byte) ([]byte, error) {
-	values := map[string][]byte{}
+	values := map[string][]byte{string(keyOf(kindSchema)): binary.BigEndian.AppendUint32(nil, schema)}
 	err := s.View(func(tx *Tx) error {
 		var errs []error
 		for _, key := range tx.mirroredKeys() {
@@ -58,7 +59,7 @@ func ReadBackupFile(path string) (Backup, error) {
 	return ReadBackup(content)
 }
 
-// ReadBackup parses a file created by [Store.Backup].
+// ReadBackup parses a file created by [Store.Backup]. It returns a *SchemaError for one of a newer release.
 func ReadBackup(file []byte) (b Backup, err error) {
 	c, err := newCodec()
 	if err != nil {
@@ -66,6 +67,9 @@ func ReadBackup(file []byte) (b Backup, err error) {
 	}
 	values, err := c.unpack(file)
 	if err != nil {
+		return b, err
+	}
+	if _, err := schemaOfFile(values); err != nil {
 		return b, err
 	}
 	if c.decode(values[string(keyOf(kindAppliance))], &b.Appliance) != nil {

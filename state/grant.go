@@ -24,8 +24,7 @@ type Grant struct {
 	GuardPercent int64 `cbor:"70,keyasint,omitzero"` // threshold of the mass-change guard; 0: the default
 	GuardOff     bool  `cbor:"71,keyasint,omitzero"`
 
-	// Except lists the peers that a grant for all members leaves out. They are not grants of their own, which an
-	// earlier release would take for permissions.
+	// Except lists the peers that a grant for all members leaves out.
 	Except []certs.ID `cbor:"130,keyasint,omitzero"`
 
 	Scope GrantScope `cbor:"131,keyasint,omitzero"` // of Shares
@@ -36,13 +35,12 @@ type GrantScope uint8
 
 // The values are stored.
 const (
-	ScopeUnrecorded GrantScope = iota // like ScopeNested; the daemon replaces it when it starts
+	ScopeUnrecorded GrantScope = iota // like ScopeNested
 	ScopeNested
 	ScopeExact
 )
 
-// AllMembers returns the Peer of a grant for all members. It is a text rather than the ID of a key, so an
-// earlier release sees a grant to an appliance that does not exist.
+// AllMembers returns the Peer of a grant for all members. It is a text rather than the ID of a key, so no appliance has it.
 func AllMembers() (id certs.ID) {
 	copy(id[:], "all members")
 	return id

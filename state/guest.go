@@ -20,7 +20,7 @@ type Guest struct {
 	Key        certs.ID      `cbor:"215,keyasint,omitzero"` // derived from its recovery key; zero until it has used its ticket
 	Ticket     Ticket        `cbor:"216,keyasint,omitzero"`
 	Invited    time.Time     `cbor:"217,keyasint,omitzero"`
-	MountPoint string        `cbor:"218,keyasint,omitzero"` // of Directory when it was prepared; earlier releases stored none
+	MountPoint string        `cbor:"218,keyasint,omitzero"` // of Directory when it was prepared; may be empty
 }
 
 // guestPart follows kindAppliance in the key of a Guest.

@@ -38,7 +38,7 @@ import (
 //	0c ‖ ID                                 Invite
 //	0d                                      change counter of mirrored data, raw uint64
 //	0e                                      the appliance's key file, raw; only in backups
-//	0f                                      source schema of an unfinished migration, uint32
+//	0f                                      number of the next step of an unfinished migration, uint32
 //	10 ‖ appliance ‖ part                   a part of a Report; part is uint32 and not 0
 //	11 ‖ name                               Policy
 const (

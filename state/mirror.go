@@ -61,16 +61,7 @@ func (s *Store) UseMirror(path string, m *Mended) error {
 		err = errors.Join(os.Rename(path, d.Aside), syncDir(filepath.Dir(path)))
 	}
 	if err == nil && len(values) > 0 {
-		err = s.View(func(tx *Tx) error {
-			me, err := tx.Appliance()
-			changes, err1 := tx.changes()
-			err = errors.Join(err, err1)
-			outdated := changes < changesOf(values[string(keyOf(kindChanges))])
-			if err == nil && (me.ID.IsZero() || outdated) {
-				m.Restored, err = countOf(values), s.restore(tx, values)
-			}
-			return err
-		})
+		m.Restored, err = s.restoreIfOutdated(values)
 	}
 	if err != nil {
 		return fmt.Errorf("restore the state from %s: %w", path, err)
@@ -82,11 +73,36 @@ func (s *Store) UseMirror(path string, m *Mended) error {
 	return nil
 }
 
-// restore replaces all mirrored entries with values; tx sees the previous state. It writes the
-// change counter last, so that the next start repeats an interrupted restore.
-func (s *Store) restore(tx *Tx, values map[string][]byte) (err error) {
+// restoreIfOutdated restores and migrates the entries of a mirror, if the store is new or older.
+func (s *Store) restoreIfOutdated(values map[string][]byte) (Restored, error) {
+	found, err := schemaOfFile(values)
+	if err != nil {
+		return Restored{}, err
+	}
+	me, err := Read(s, (*Tx).Appliance)
+	if err != nil {
+		return Restored{}, err
+	}
+	changes, err := Read(s, (*Tx).changes)
+	if err != nil {
+		return Restored{}, err
+	}
+	if !me.ID.IsZero() && changes >= changesOf(values[string(keyOf(kindChanges))]) {
+		return Restored{}, nil
+	}
+	if err := s.View(func(tx *Tx) error { return s.restore(tx, values, found) }); err != nil {
+		return Restored{}, err
+	}
+	return countOf(values), s.upgrade(migrations)
+}
+
+// restore replaces all mirrored entries with values of the given schema; tx sees the previous state. It writes the
+// change counter last, so that the next start repeats an interrupted restore. The same transaction notes the
+// migration that the entries need.
+func (s *Store) restore(tx *Tx, values map[string][]byte, found uint32) (err error) {
 	batch := s.db.NewWriteBatch() // unlike a transaction, a batch has no size limit
 	defer batch.Cancel()
+	err = batch.Delete(keyOf(kindChanges))
 	for _, key := range tx.mirroredKeys() {
 		err = errors.Join(err, batch.Delete(key))
 	}
@@ -98,7 +114,14 @@ func (s *Store) restore(tx *Tx, values map[string][]byte) (err error) {
 	if err := errors.Join(err, batch.Flush()); err != nil {
 		return err
 	}
-	return s.db.Update(func(txn *badger.Txn) error { return txn.Set(keyOf(kindChanges), values[string(keyOf(kindChanges))]) })
+	return s.db.Update(func(txn *badger.Txn) error {
+		if found < schema {
+			if err := setSchema(txn, kindMigration, firstStep(migrations, found)); err != nil {
+				return err
+			}
+		}
+		return txn.Set(keyOf(kindChanges), values[string(keyOf(kindChanges))])
+	})
 }
 
 func (tx *Tx) mirroredKeys() (keys [][]byte) {

@@ -14,9 +14,9 @@ import (
 )
 
 // Mirrors and backups share a format: fileMagic, the SHA-256 of the rest, and a CBOR array of byte
-// strings. Each string is an encoded entry or, in older files, a raw membership record.
+// strings. Each string is an encoded entry or, in older files, a raw membership record. One entry is the schema number.
 const (
-	fileMagic    = "btrmesh members 1\n"
+	fileMagic    = "btrmesh members 2\n"
 	maxFileBytes = 5 << 20 // bytes; certs accepts up to 4 MiB of records
 )
 
@@ -50,7 +50,7 @@ func (c codec) pack(values map[string][]byte) ([]byte, error) {
 // unpack decodes a mirror file into values indexed by store key. It skips entries that do not
 // decode: the checksum is valid, so a newer release wrote them.
 func (c codec) unpack(text []byte) (map[string][]byte, error) {
-	rest, ok := bytes.CutPrefix(text, []byte(fileMagic))
+	rest, ok := cutMagic(text)
 	if !ok || len(rest) < sha256.Size || len(text) > maxFileBytes {
 		return nil, errors.New("not a btrmesh state file")
 	}

@@ -5,11 +5,10 @@ import "slices"
 // OverridesVersion is the format of the Overrides values that this release writes.
 const OverridesVersion = 1
 
-// Overrides records which settings of the policies' tasks the owner has overridden. The tasks keep the values, where
-// earlier releases read them. Those releases drop the fields of a task that they do not know, but leave this value alone.
+// Overrides records which settings of the policies' tasks the owner has overridden. The tasks keep the values.
 // Like an AlertChannel, it is stored under the appliance's kind and shares no field number with Appliance.
 type Overrides struct {
-	Version uint32              `cbor:"290,keyasint,omitzero"` // 0 until the upgrade has recorded the earlier exceptions
+	Version uint32              `cbor:"290,keyasint,omitzero"`
 	ByTask  map[string][]string `cbor:"291,keyasint,omitzero"` // the names of settings, as in package setting
 }
 
@@ -26,7 +25,10 @@ func (tx *Tx) Overrides() (Overrides, error) {
 }
 
 // PutOverrides replaces the stored value.
-func (tx *Tx) PutOverrides(o Overrides) error { return tx.put(o, kindAppliance, []byte{overridesPart}) }
+func (tx *Tx) PutOverrides(o Overrides) error {
+	o.Version = OverridesVersion
+	return tx.put(o, kindAppliance, []byte{overridesPart})
+}
 
 // SetOverridden replaces the overridden settings of one task. It writes only if that is a change.
 func (tx *Tx) SetOverridden(task string, settings []string) error {

@@ -21,13 +21,14 @@ import (
 // The fixtures come from testdata/releases/generate.sh.
 var (
 	schema1Releases = []string{"999400e", "07e4518"}
-	releases        = append(slices.Clip(schema1Releases), "eca60df", "829dfe29", "09c29e16", "6018cfc7")
+	releases        = append(slices.Clip(schema1Releases), "eca60df", "829dfe29", "09c29e16", "6018cfc7", "e39943f6")
 )
 
 // renamed maps the fields of 999400e to their current names.
 var renamed = strings.NewReplacer(
 	"\nAppliance.Twin.Addresses[0]", "\nAppliance.Duplicate.Address",
 	"\nAppliance.Twin", "\nAppliance.Duplicate",
+	"\nAppliance.Alerts[0]", "\nAlertDelivery",
 	"\nInvite.Bound ", "\nInvite.UsedBy ",
 	"\nInvite.Bound", "\nInvite.Used",
 	"\nInvite.QuotaBytes", "\nInvite.Grant.QuotaBytes",
@@ -49,6 +50,11 @@ var obsolete = []string{
 	"Task.Pending",      // the target reports its checkpoints
 	"Invite.BootID",     // never set
 }
+
+// ofShare matches the fields that repeated the record of a share in its tasks. The task of the fixtures sends a replica and
+// has no share; TestMigrate_ImportsSharesFromTasks covers the others.
+var ofShare = regexp.MustCompile(`^Task\.(HandedOver|PreviousName|NewestAtRename|ChangeAtRename|Former\[\d]|Handover|StandIn|` +
+	`TookOverShare|TookOverSnapshot) `)
 
 // notMirrored matches the fields that mirrors and backups omit or round.
 var notMirrored = regexp.MustCompile(`^(Run|Replica|Invite|Report|AlertDelivery|SpaceHistory|Traffic|Web)\.|` +
@@ -121,6 +127,7 @@ func compareFields(t *testing.T, s *Store, dir string, wanted func(line string) 
 		linesOf("Gateways", mustRead(t, s, (*Tx).Gateways)),
 		linesOf("Guest", mustRead(t, s, (*Tx).Guests)...),
 		linesOf("Share", mustRead(t, s, (*Tx).Shares)...),
+		linesOf("Overrides", mustRead(t, s, (*Tx).Overrides)),
 		linesOf("SpaceHistory", mustRead(t, s, (*Tx).SpaceHistories)...),
 		linesOf("Traffic", mustRead(t, s, fixtureTraffic)),
 		linesOf("Web", mustRead(t, s, (*Tx).Web)),
@@ -139,7 +146,8 @@ func compareFields(t *testing.T, s *Store, dir string, wanted func(line string) 
 	}
 	for line := range strings.SplitSeq(renamed.Replace(strings.TrimSpace(string(text))), "\n") {
 		field, _, _ := strings.Cut(line, " = ")
-		if wanted(line) && !slices.Contains(obsolete, field) && !slices.Contains(got, line) {
+		isDropped := slices.Contains(obsolete, field) || ofShare.MatchString(line)
+		if wanted(line) && !isDropped && !slices.Contains(got, line) {
 			t.Errorf("lost or changed: %s", line)
 		}
 	}
@@ -148,20 +156,17 @@ func compareFields(t *testing.T, s *Store, dir string, wanted func(line string) 
 func everyField(string) bool         { return true }
 func mirroredField(line string) bool { return !notMirrored.MatchString(line) }
 
+// oldMirrorField also selects the open alerts that a released mirror has in its appliance record.
+func oldMirrorField(line string) bool {
+	return mirroredField(line) || strings.Contains(line, "= Appliance.Alerts.")
+}
+
 func TestOpen_ReleasedStore(t *testing.T) {
 	for _, release := range releases {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
 			s := openChecked(t, dir, "state")
 			compareFields(t, s, dir, everyField)
-
-			// A crash just before the end of the migration makes it run again.
-			if slices.Contains(schema1Releases, release) {
-				if err := s.migrate(1, migrateSchema1); err != nil {
-					t.Fatal(err)
-				}
-				compareFields(t, s, dir, everyField)
-			}
 
 			// The rewritten mirror restores a lost store.
 			compareFields(t, openChecked(t, dir, "empty"), dir, mirroredField)
@@ -170,7 +175,7 @@ func TestOpen_ReleasedStore(t *testing.T) {
 }
 
 // rawEntries reads a closed store without migrating it.
-func rawEntries(t *testing.T, dir string) (entries []entry) {
+func rawEntries(t *testing.T, dir string) []entry {
 	t.Helper()
 	db, err := badger.Open(smallOptions(dir).WithLogger(nil))
 	if err != nil {
@@ -178,6 +183,11 @@ func rawEntries(t *testing.T, dir string) (entries []entry) {
 	}
 	s := &Store{db: db}
 	defer closed(t, s)
+	return entriesOf(t, s)
+}
+
+func entriesOf(t *testing.T, s *Store) (entries []entry) {
+	t.Helper()
 	return mustRead(t, s, func(tx *Tx) ([]entry, error) {
 		for _, key := range tx.keys(nil) {
 			value, err := tx.value(key)
@@ -191,22 +201,35 @@ func rawEntries(t *testing.T, dir string) (entries []entry) {
 }
 
 func TestOpen_KeepsCopyOfReleasedStore(t *testing.T) {
-	dir := copyFixture(t, "both")
-	want := rawEntries(t, filepath.Join(dir, "state"))
-	openChecked(t, dir, "state")
-	if diff := cmp.Diff(want, rawEntries(t, filepath.Join(dir, "state.bak-1"))); diff != "" {
-		t.Error(diff)
+	for release, kept := range map[string]string{"both": "state.bak-1", "e39943f6": "state.bak-2"} {
+		dir := copyFixture(t, release)
+		want := rawEntries(t, filepath.Join(dir, "state"))
+		openChecked(t, dir, "state")
+		if diff := cmp.Diff(want, rawEntries(t, filepath.Join(dir, kept))); diff != "" {
+			t.Error(diff)
+		}
+	}
+}
+
+func TestOpen_ReleasedStoreAfterAKill(t *testing.T) {
+	for _, release := range append(slices.Clip(releases), "both") {
+		t.Run(release, func(t *testing.T) {
+			dir := copyFixture(t, release)
+			checkEveryKill(t, rawEntries(t, filepath.Join(dir, "state")), "")
+			checkEveryKill(t, nil, filepath.Join(dir, "members"))
+		})
 	}
 }
 
 func TestOpen_ReleasedMirror(t *testing.T) {
 	for release, wanted := range map[string]func(string) bool{
 		"999400e":  func(line string) bool { return strings.HasPrefix(line, "Record.") },
-		"07e4518":  mirroredField,
-		"eca60df":  mirroredField,
-		"829dfe29": mirroredField,
-		"09c29e16": mirroredField,
-		"6018cfc7": mirroredField,
+		"07e4518":  oldMirrorField,
+		"eca60df":  oldMirrorField,
+		"829dfe29": oldMirrorField,
+		"09c29e16": oldMirrorField,
+		"6018cfc7": oldMirrorField,
+		"e39943f6": oldMirrorField,
 	} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
@@ -216,7 +239,7 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 }
 
 func TestReadBackup_Released(t *testing.T) {
-	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
+	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7", "e39943f6"} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
 			file, err := os.ReadFile(filepath.Join(dir, "backup"))
@@ -231,7 +254,7 @@ func TestReadBackup_Released(t *testing.T) {
 			if err := backup.Restore(filepath.Join(restored, "members")); err != nil {
 				t.Fatal(err)
 			}
-			compareFields(t, openChecked(t, restored, "state"), dir, mirroredField)
+			compareFields(t, openChecked(t, restored, "state"), dir, oldMirrorField)
 		})
 	}
 }
@@ -276,7 +299,7 @@ func TestMigrateSchema1_LongHistoryWithCorruptRun(t *testing.T) {
 		value := []byte{valueVersion, 0xa1, 0x18, 30, 7} // {30: 7}
 		err = errors.Join(err, batch.Set(runKey(Send, certs.ID{}, "photos", number), value))
 	}
-	if err := errors.Join(err, batch.Flush(), s.migrate(1, migrateSchema1)); err != nil {
+	if err := errors.Join(err, batch.Flush(), migrateSchema1(s)); err != nil {
 		t.Fatal(err)
 	}
 	runs, err := Read(s, listRuns(RunFilter{}))

@@ -34,7 +34,7 @@ type runV1 struct {
 }
 
 type applianceV1 struct {
-	Appliance
+	applianceV2
 	Twin twinV1 `cbor:"7,keyasint"`
 }
 
@@ -68,9 +68,17 @@ type decisionV1 struct {
 	At      time.Time `cbor:"3,keyasint"`
 }
 
-// migrateSchema1 converts schema 1 to schema 2. A corrupt entry does not keep the daemon from
-// starting: it is logged and left in place, where Check reports it.
-func migrateSchema1(s *Store, tx *Tx, batch *badger.WriteBatch) error {
+// migrateSchema1 converts schema 1 to schema 2. It writes to a batch, because a long history does not fit into one transaction.
+func migrateSchema1(s *Store) error {
+	batch := s.db.NewWriteBatch()
+	defer batch.Cancel()
+	if err := s.View(func(tx *Tx) error { return convertSchema1(s, tx, batch) }); err != nil {
+		return err
+	}
+	return batch.Flush()
+}
+
+func convertSchema1(s *Store, tx *Tx, batch *badger.WriteBatch) error {
 	m := &schema1Migrator{tx: tx, batch: batch}
 	for _, step := range []struct {
 		kind    byte
@@ -126,7 +134,7 @@ func (m *schema1Migrator) convertAppliance(key []byte) error {
 	if len(old.Twin.Addresses) > 0 {
 		old.Duplicate.Address = old.Twin.Addresses[0]
 	}
-	return m.put(key, old.Appliance)
+	return m.put(key, old.applianceV2)
 }
 
 func (m *schema1Migrator) convertRun(key []byte) error {

@@ -6,9 +6,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
-
-	"github.com/dgraph-io/badger/v4"
 )
 
 // set writes raw bytes, bypassing the typed methods.
@@ -77,18 +76,18 @@ func TestUpgrade_ResumesAfterInterruption(t *testing.T) {
 
 	interrupted := errors.New("interrupted")
 	calls := 0
-	steps := append(migrations[:], func(s *Store, _ *Tx, _ *badger.WriteBatch) error {
+	steps := append(slices.Clip(migrations), migration{schema + 1, "test", func(s *Store) error {
 		calls++
 		if calls > 1 {
 			return nil
 		}
 		update(t, s, func(tx *Tx) error { return tx.DeleteTask(aTask().Name) })
 		return interrupted
-	})
+	}})
 	if err := s.upgrade(steps); !errors.Is(err, interrupted) {
 		t.Fatalf("first attempt: %v", err)
 	}
-	if err := s.upgrade(migrations[:]); !errors.As(err, new(*SchemaError)) {
+	if err := s.upgrade(migrations); !errors.As(err, new(*SchemaError)) {
 		t.Errorf("the older release opens a partly migrated store: %v", err)
 	}
 	for range 2 {

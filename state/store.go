@@ -7,8 +7,8 @@
 // No run waits for the mirror. A change of settings is in the mirror before it is acknowledged, and a policy or apply writes
 // it once for all its tasks. The facts that runs find follow within 10 seconds.
 //
-// One lookup decides access, Tx.GrantFor. The members that a grant for all leaves out are listed in that grant, because an
-// earlier release would read a record of their own as a permission.
+// One lookup decides access, Tx.GrantFor. The members that a grant for all leaves out are listed in that grant, so
+// every stored grant is a permission.
 package state
 
 import (
@@ -53,10 +53,11 @@ func (m *Mended) setAside(d *DamagedError) error {
 // An empty mirrorPath disables the mirror. Damaged files are moved aside. A store that is damaged,
 // new or older than its mirror is restored from the mirror.
 //
-// A store with an older schema is copied to dir.bak-SCHEMA and then migrated.
+// A store with an older schema is copied to dir.bak-SCHEMA and then migrated. The entries of an older mirror are
+// migrated after they are restored.
 //
 // The error wraps a *LockedError if another process has the store open, a *SchemaError if a newer
-// release wrote it, and a *FullError if the disk is too full. Open needs no privileges beyond
+// release wrote it or its mirror, and a *FullError if the disk is too full. Open needs no privileges beyond
 // access to the directory.
 func Open(dir, mirrorPath string, log *slog.Logger) (s *Store, m Mended, err error) {
 	if err = prepareDir(dir, &m); err == nil {
@@ -103,7 +104,7 @@ func open(o badger.Options, log *slog.Logger) (*Store, error) {
 	if s.db, err = badger.Open(o.WithLogger(logger{log})); err != nil {
 		return nil, err
 	}
-	if err := s.upgrade(migrations[:]); err != nil {
+	if err := s.upgrade(migrations); err != nil {
 		return nil, errors.Join(err, s.db.Close())
 	}
 	return s, nil

@@ -56,10 +56,6 @@ type Task struct {
 
 	TargetDisk btrfs.UUID `cbor:"31,keyasint,omitzero"` // last known file system of TargetPool
 
-	// HandedOver is when the handover to the target began, or zero. The next run makes the share
-	// read-only.
-	HandedOver time.Time `cbor:"34,keyasint,omitzero"`
-
 	// Returns is the replica snapshot that its source asked to have sent back. Delivering it ends the
 	// task.
 	Returns btrfs.UUID `cbor:"35,keyasint,omitzero"`
@@ -67,7 +63,7 @@ type Task struct {
 	// ReceivedFrom is the original source if the task relays a replica. Share then has the form
 	// SHARE@SOURCE.
 	ReceivedFrom certs.ID `cbor:"33,keyasint,omitzero"`
-	// RelaysParts makes a relay maintain tasks for the parts of its replica. Relays of earlier releases do not.
+	// RelaysParts makes a relay maintain tasks for the parts of its replica.
 	RelaysParts bool `cbor:"190,keyasint,omitzero"`
 	// RelayedWith is the Received name of the relay that maintains this task, until the owner changes the task.
 	RelayedWith string `cbor:"191,keyasint,omitzero"`
@@ -79,21 +75,10 @@ type Task struct {
 	// identifies the restored share as a descendant after that snapshot is deleted.
 	Restored btrfs.UUID `cbor:"43,keyasint,omitzero"`
 
-	// Phase is empty until the first transition. Enabled and HandedOver are kept in step with it.
+	// Phase is empty until the first transition. Enabled is kept in step with it.
 	Phase task.Phase `cbor:"44,keyasint,omitzero"`
 	// CommittedAt is when the target last acknowledged Base in a recorded run.
 	CommittedAt time.Time `cbor:"45,keyasint,omitzero"`
-	// PreviousName is the name that the subvolume had before its last rename.
-	PreviousName string `cbor:"46,keyasint,omitzero"`
-	// NewestAtRename is the highest subvolume ID in the pool when that rename was noticed, and
-	// ChangeAtRename the transaction of the share's last change then.
-	NewestAtRename uint64 `cbor:"70,keyasint,omitzero"`
-	ChangeAtRename uint64 `cbor:"71,keyasint,omitzero"`
-	// Former lists the subvolumes that the task left in rollbacks and failbacks, latest first.
-	Former [8]btrfs.UUID `cbor:"72,keyasint,omitzero"`
-	// Handover is the outermost share of the handover that the task is part of. A takeback clears it
-	// once the share is writable again.
-	Handover btrfs.UUID `cbor:"73,keyasint,omitzero"`
 
 	// LocalOnly is set if the task has no target.
 	LocalOnly bool `cbor:"49,keyasint,omitzero"`
@@ -134,20 +119,13 @@ type Task struct {
 	InodeFlags   uint64 `cbor:"59,keyasint,omitzero"`
 	FlagsChecked uint64 `cbor:"60,keyasint,omitzero"`
 
-	// LocalDays makes retention count days, weeks, months and years in the source's time zone. Tasks of
-	// earlier releases count them in UTC.
+	// LocalDays makes retention count days, weeks, months and years in the source's time zone. Without it,
+	// they are counted in UTC.
 	LocalDays bool `cbor:"61,keyasint,omitzero"`
 
 	// SettledKeep is the value of KeepTarget that is a default, or that the replica is known to have had. Any other value
 	// is a new choice of the owner, which may shorten the replica's history.
 	SettledKeep string `cbor:"210,keyasint,omitzero"`
-
-	// StandIn is set if a failover started the task, so that its share belongs to another appliance.
-	StandIn bool `cbor:"74,keyasint,omitzero"`
-	// TookOverShare and TookOverSnapshot identify the last promotion of the replica that a failback or
-	// failover in place has ended; see wire.Promotion.
-	TookOverShare    btrfs.UUID `cbor:"75,keyasint,omitzero"`
-	TookOverSnapshot btrfs.UUID `cbor:"76,keyasint,omitzero"`
 
 	// AddedInside is the subvolume around the share when the task was added, if that had a task. AddedGeneration is the
 	// generation of the share then. Together they place a part in the history of that subvolume.

@@ -65,7 +65,10 @@ var identifiers = map[string]map[string][]string{
 	"stream/wire": {"btrfs": {"UUID", "ParseUUID"}},
 	"state": {
 		"btrfs": {"UUID", "ParseUUID", "SyncFS"},
-		"certs": {"ID", "ParseID", "ProofKey", "ParseProofKey", "Equal", "ParseRecord", "Ruling", "Approved", "Kept"},
+		"certs": {
+			"ID", "ParseID", "ProofKey", "ParseProofKey", "Equal", "ParseRecord", "Ruling", "Approved", "Kept",
+			"MeshID", "NewRecordSet", "Rulings", "Fold", // a migration lists the members
+		},
 	},
 }
 

@@ -63,13 +63,13 @@ func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
 	}
 }
 
-// compatibilityFile copies share records to and from the task fields of earlier releases.
-const compatibilityFile = "mesh/facts/shares/legacy.go"
+// recordFile stores the record of a share together with the tasks that name its subvolume.
+const recordFile = "mesh/facts/shares/record.go"
 
 //test:full
 func TestLayers_FewPackagesWriteSharesAndTasks(t *testing.T) {
 	ofShares := []string{"mesh/facts/shares"}
-	ofTasks := []string{"mesh/commands/tasks", "mesh/replication/source", compatibilityFile}
+	ofTasks := []string{"mesh/commands/tasks", "mesh/replication/source", recordFile}
 	writers := map[string][]string{"PutShare": ofShares, "ForgetShare": ofShares, "PutTask": ofTasks, "ChangeTask": ofTasks, "DeleteTask": ofTasks}
 	for _, p := range packages(t) {
 		if !strings.HasPrefix(p.name(), "mesh") {

@@ -65,34 +65,6 @@ func (m Message) linkText() string {
 // hasHighPriority reports whether m is sent during quiet hours and should wake its reader.
 func (m Message) hasHighPriority() bool { return m.Level == control.Critical || m.Urgent }
 
-// Due returns the messages to send, given the alerts already sent and the current conditions, each of which
-// counts as a cause of its own. If quiet is true, it returns only critical alerts.
-func Due(sent []state.Alert, now []control.Condition, at time.Time, quiet bool) []Message {
-	var open []state.AlertDelivery
-	for _, a := range sent {
-		open = append(open, adopted(a, at))
-	}
-	var due []Message
-	for _, c := range decide(open, ownCauses(now), moment{at: at, quiet: quiet}) {
-		switch c.kind {
-		case raised, escalated:
-			due = append(due, alertOf(c.delivery))
-		case resolved:
-			due = append(due, resolutionOf(c.delivery))
-		case followed:
-		}
-	}
-	return due
-}
-
-// adopted converts an open alert of an earlier release, which recorded neither its level nor its channels.
-func adopted(a state.Alert, now time.Time) state.AlertDelivery {
-	if a.Code == codeFailed {
-		a.Text = failedText // the stored text may quote a password
-	}
-	return state.AlertDelivery{Code: a.Code, Subject: a.Subject, Level: control.Degraded, Text: a.Text, Raised: now}
-}
-
 func alertOf(d state.AlertDelivery) Message {
 	m := Message{
 		Code: d.Code, Subject: d.Subject, Level: d.Level, Urgent: d.Urgent, Text: d.Text, Hints: d.Hints, Shares: d.Shares,

@@ -3,7 +3,6 @@ package alert
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"btrmesh/state"
 )
@@ -17,23 +16,17 @@ type archive struct {
 	store  *state.Store
 	ledger *ledger
 
-	// needsCleanup is true while the store may hold corrupt entries or the alerts of an earlier release.
+	// needsCleanup is true while the store may hold corrupt entries.
 	needsCleanup bool
 }
 
 // openArchive loads the ledger. With an error, the archive is usable but lacks the unreadable entries.
-func openArchive(store *state.Store, channels []string, now time.Time) (*archive, error) {
+func openArchive(store *state.Store) (*archive, error) {
 	stored, err := state.Read(store, (*state.Tx).AlertDeliveries)
 	a := &archive{store: store, ledger: newLedger(stored), needsCleanup: err != nil}
 	if err != nil {
 		return a, fmt.Errorf("read alerts: %w", err)
 	}
-	me, err := state.Read(store, (*state.Tx).Appliance)
-	if err != nil {
-		return a, fmt.Errorf("read appliance: %w", err)
-	}
-	a.ledger.adopt(me.Alerts, channels, now)
-	a.needsCleanup = len(me.Alerts) > 0
 	return a, nil
 }
 
@@ -48,8 +41,8 @@ func (a *archive) save() error {
 	if !a.needsCleanup {
 		return nil
 	}
-	if err := a.store.Update(cleanUp); err != nil {
-		return fmt.Errorf("delete obsolete alerts: %w", err)
+	if err := a.store.Update((*state.Tx).DeleteCorruptAlertDeliveries); err != nil {
+		return fmt.Errorf("delete corrupt alerts: %w", err)
 	}
 	a.needsCleanup = false
 	return nil
@@ -99,11 +92,4 @@ func leading(texts []string, limit int) []string {
 		}
 	}
 	return texts
-}
-
-func cleanUp(tx *state.Tx) error {
-	if err := tx.DeleteCorruptAlertDeliveries(); err != nil {
-		return err
-	}
-	return tx.ChangeAppliance(func(me *state.Appliance) { me.Alerts = nil })
 }

@@ -1,6 +1,7 @@
 package alert_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -288,13 +289,18 @@ func TestTeller_DeliversWithoutStore(t *testing.T) {
 	wantWarning(t, teller, "cannot be recorded")
 }
 
+// putMigrated stores an open alert as the migration of the state does.
+func putMigrated(tx *state.Tx, code, subject, text string) error {
+	return tx.PutAlertDelivery(state.AlertDelivery{
+		Code: code, Subject: subject, Level: control.Degraded, Text: text, Raised: time.Now(), Told: []string{state.AllChannels},
+	})
+}
+
 func TestTeller_ContinuesAlertsOfEarlierRelease(t *testing.T) {
 	hook := startInbox(t)
 	teller := tellerWithStore(t, alert.Config{Webhook: hook.url})
 	err := teller.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeAppliance(func(me *state.Appliance) {
-			me.Alerts = []state.Alert{{Code: poolFull.Code, Text: poolFull.Text}, {Code: "task.late", Subject: "vm", Text: "vm is late."}}
-		})
+		return errors.Join(putMigrated(tx, poolFull.Code, "", poolFull.Text), putMigrated(tx, "task.late", "vm", "vm is late."))
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package alert_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -98,9 +99,7 @@ func TestTeller_ContinuesTheAlertsOfEarlierReleases(t *testing.T) {
 		if err := tx.PutAlertDelivery(undelivered); err != nil {
 			return err
 		}
-		return tx.ChangeAppliance(func(me *state.Appliance) {
-			me.Alerts = []state.Alert{{Code: "task.late", Subject: "a", Text: "a is late."}, {Code: "task.late", Subject: "b", Text: "b is late."}}
-		})
+		return errors.Join(putMigrated(tx, "task.late", "a", "a is late."), putMigrated(tx, "task.late", "b", "b is late."))
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -79,8 +79,8 @@ func decide(open []state.AlertDelivery, causes []control.Cause, now moment) []ch
 	return changes
 }
 
-// reportsOf returns the open alerts about c, its own first. Those of earlier releases stay open until their problem
-// ends, so that programs get a resolution for each.
+// reportsOf returns the open alerts about c, its own first. All stay open until their problem ends, so that programs
+// get a resolution for each.
 func reportsOf(c control.Cause, open map[control.CauseID]state.AlertDelivery) []state.AlertDelivery {
 	var reports []state.AlertDelivery
 	for _, id := range identitiesOf(c) {
@@ -89,22 +89,6 @@ func reportsOf(c control.Cause, open map[control.CauseID]state.AlertDelivery) []
 		}
 	}
 	return reports
-}
-
-// identitiesOf returns the identity of c, and those under which earlier releases stored its alerts: one that names
-// members, and one for each warning.
-func identitiesOf(c control.Cause) []control.CauseID {
-	ids := []control.CauseID{c.ID}
-	isListed := map[control.CauseID]bool{c.ID: true}
-	for _, w := range c.Warnings {
-		for _, id := range []control.CauseID{w.CauseID(), w.ID()} {
-			if !isListed[id] {
-				isListed[id] = true
-				ids = append(ids, id)
-			}
-		}
-	}
-	return ids
 }
 
 // allows reports whether an alert about c is due, if its news has been known since the given time.
@@ -136,8 +120,8 @@ func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change
 	knownEvents := newShareSet(nil, nil)
 	wasCritical, wasSnoozed := false, false
 	for i, d := range reports {
-		if d.Version == 0 { // an earlier release recorded no shares, and perhaps no level
-			d = upgraded(d, c)
+		if completed, wasIncomplete := upgraded(d, c); wasIncomplete {
+			d = completed
 			reports[i] = d
 			changes = append(changes, change{kind: followed, delivery: d})
 		}
@@ -147,7 +131,7 @@ func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change
 		wasSnoozed = wasSnoozed || d.Snoozed
 	}
 	isWorse := c.Level == control.Critical && !wasCritical
-	isNewEvent := func(keys []string) bool { // an alert of an earlier release covers the present ones
+	isNewEvent := func(keys []string) bool { // an alert that lists no events covers the present ones
 		return len(knownEvents.digests) > 0 && !slices.ContainsFunc(keys, knownEvents.has)
 	}
 	isNewIncident := func(w control.Condition) bool {
@@ -217,20 +201,6 @@ func eventDigests(c control.Cause, isNew func(keys []string) bool) []byte {
 	}
 	slices.Sort(all)
 	return digests(slices.Compact(all))
-}
-
-// upgraded completes an alert of an earlier release from the cause that it belongs to.
-func upgraded(d state.AlertDelivery, c control.Cause) state.AlertDelivery {
-	d.Version = state.AlertDeliveryVersion
-	d.ShareDigests = digests(c.Shares)
-	for _, w := range c.Warnings {
-		if w.ID() == idOf(d) {
-			d.ShareDigests = digests(w.Scope.Shares)
-			d.Urgent = w.Scope.Urgent
-			d.Level = w.Level
-		}
-	}
-	return d
 }
 
 func deliveryOf(c control.Cause, at time.Time) state.AlertDelivery {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -75,17 +74,6 @@ func (l *ledger) put(e entry) {
 	l.unsaved[key] = true
 }
 
-// adopt adds the open alerts of an earlier release as delivered on all channels.
-func (l *ledger) adopt(alerts []state.Alert, channels []string, now time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, a := range alerts {
-		d := adopted(a, now)
-		d.Told = channels
-		l.put(entry{AlertDelivery: d})
-	}
-}
-
 // open returns the alerts whose problems have not ended.
 func (l *ledger) open() []state.AlertDelivery {
 	return slices.DeleteFunc(l.deliveries(), func(d state.AlertDelivery) bool { return !d.Resolved.IsZero() })
@@ -139,7 +127,7 @@ func (e entry) withChannels(channels []string) entry {
 	var pending, told []string
 	for _, name := range channels {
 		switch {
-		case slices.Contains(e.Told, name):
+		case slices.Contains(e.Told, name), slices.Contains(e.Told, state.AllChannels):
 			told = append(told, name)
 		case !e.isOver(), slices.Contains(e.Pending, name):
 			pending = append(pending, name)

@@ -13,10 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"btrmesh/mesh/alert"
-	"btrmesh/state"
 )
 
 func tellerOf(c alert.Config) *alert.Teller {
@@ -126,14 +124,6 @@ func TestTeller_ErrorsOmitSecrets(t *testing.T) {
 		if err == nil || strings.Contains(err.Error()+teller.Failed().Text, "canary") {
 			t.Errorf("%+v: %v", c, err)
 		}
-	}
-}
-
-func TestDue_OmitsStoredDeliveryError(t *testing.T) {
-	stored := []state.Alert{{Code: "alert.failed", Text: `mail: parse "smtp://me:canary/@host"`}}
-	due := alert.Due(stored, nil, time.Time{}, false)
-	if len(due) != 1 || strings.Contains(due[0].Body(), "canary") {
-		t.Errorf("got %+v", due)
 	}
 }
 

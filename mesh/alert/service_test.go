@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"btrmesh/mesh/alert"
+	"btrmesh/mesh/text/glossary"
 )
 
 func TestServices_ReportBeginningAndEnd(t *testing.T) {
@@ -76,6 +77,7 @@ func TestAlert_HasLinkAndPlaceNames(t *testing.T) {
 	long.Text = "the copies on nas-a:vault/cloud are late" + strings.Repeat(".", 3000)
 	teller := tellerWithStore(t, alert.Config{Ntfy: url + "/topic"})
 	teller.Link = func() string { return link }
+	teller.Reword = glossary.Glossary{Self: "nas-a"}.ForTerminal
 	tell(t, teller, long)
 	r := only(t, received)
 	wantText(t, r.header.Get("Click"), link)

@@ -92,7 +92,7 @@ func (t *Teller) sendHeartbeat(ctx context.Context, c settings) {
 func (t *Teller) sendAlerts(ctx context.Context, c settings, causes []control.Cause, stale, allSnoozed bool) error {
 	var loadErr error
 	if t.archive == nil {
-		t.archive, loadErr = openArchive(t.Store, c.channelNames(), wallclock.Read(t.Now))
+		t.archive, loadErr = openArchive(t.Store)
 	}
 	quiet := t.isQuiet(c)
 	ledger := t.archive.ledger

@@ -57,7 +57,7 @@ func parseFormatPackages(t *testing.T) (files []*ast.File) {
 			t.Fatal(err)
 		}
 		for _, path := range paths {
-			isMigration := filepath.Base(path) == "schema1.go" // it reads retired numbers
+			isMigration := strings.HasPrefix(filepath.Base(path), "schema") // it reads retired numbers
 			if isMigration || strings.HasSuffix(path, "_test.go") {
 				continue
 			}

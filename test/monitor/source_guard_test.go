@@ -56,7 +56,7 @@ func TestSourceGuard_StaysOffAfterAnUpgradeUntilTheShareHasAPlace(t *testing.T) 
 		subvolume := a.SubvolumeOf("dumps")
 		a.Halt()
 		a.Update(func(tx *state.Tx) error { return tx.ForgetShare(subvolume) }) // 1.0.0 has no share records
-		a.Start()
+		a.StartFromSchema2()
 		dump()
 		wantAlarms(a, 0)
 		if got := a.Shown("dumps-local").Guard; got != "off" {

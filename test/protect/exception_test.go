@@ -96,31 +96,19 @@ func TestApply_RestoresExceptions(t *testing.T) {
 	})
 }
 
-// asEarlierRelease changes the stored state of a behind the back of its daemon, and restarts that.
-func asEarlierRelease(a *meshtest.Member, change func(*state.Tx) error) {
-	a.T.Helper()
-	a.Check(a.Store.Update(change))
-	a.Restart()
-}
-
-func TestUpgrade_TellsExceptionsFromDroppedSettings(t *testing.T) {
+func TestUpgrade_TakesEveryDifferenceForAnException(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.MustEditPolicy(control.SetPolicy{Set: task.Patch{WhenFull: new(task.Thin)}})
-		asEarlierRelease(a, func(tx *state.Tx) error {
-			if err := tx.PutOverrides(state.Overrides{}); err != nil {
-				return err
-			}
+		a.Halt()
+		a.Update(func(tx *state.Tx) error {
 			return tx.ChangeTask("docs-nas-b", func(t *state.Task) {
 				t.KeepTarget = "last=24,hourly=24,daily=14,weekly=8,monthly=60"
 				t.WhenFull = ""
 			})
 		})
+		a.StartFromSchema2()
 		editPolicy(a, task.Patch{KeepTarget: new("5")})
 		wantRules(a, "docs-nas-b", "monthly=60")
-
-		asEarlierRelease(a, func(tx *state.Tx) error {
-			return tx.ChangeTask("photos-nas-b", func(t *state.Task) { t.WhenFull = "" })
-		})
 		if a.Shown("docs-nas-b").Thins() || !a.Shown("photos-nas-b").Thins() {
 			t.Errorf("only photos should be thinned")
 		}

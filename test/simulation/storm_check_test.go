@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
 )
@@ -111,7 +112,7 @@ func (o *owners) checkBase(source, target *meshtest.Member, t state.Task) {
 // checkHandover checks that a share that was handed over is read-only
 // and complete on the target.
 func (o *owners) checkHandover(source, target *meshtest.Member, t state.Task) {
-	if t.HandedOver.IsZero() || t.Enabled {
+	if t.Phase != task.HandedOver {
 		return
 	}
 	there := o.received(source, target, t)

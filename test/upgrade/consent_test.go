@@ -35,7 +35,7 @@ func upgrade(m *meshtest.Member, firstStart time.Time) {
 			me.ClockSteadySince = firstStart
 		})
 	})
-	m.Start()
+	m.StartFromSchema2()
 	time.Sleep(2 * time.Minute)
 }
 

@@ -4,16 +4,17 @@ package upgrade
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
 
-	"btrmesh/state"
+	"github.com/dgraph-io/badger/v4"
+
 	"btrmesh/test/support/lab"
 )
 
@@ -22,7 +23,7 @@ const migratedShares = 12
 //test:long
 func TestUpgrade_CompletesAfterAKillDuringTheMigration(t *testing.T) {
 	t.Parallel()
-	// Later releases have share records, and need no migration.
+	// Later releases have share records, which the migration keeps.
 	for _, old := range []lab.Release{{Commit: "999400e"}, lab.Release07e4518, lab.ReleaseEca60df, lab.Release829dfe29} {
 		t.Run(old.Commit, func(t *testing.T) {
 			t.Parallel()
@@ -116,21 +117,25 @@ func hasLoggedRecord(stateDir string) bool {
 	return false
 }
 
-// countRecords reads a copy of the database, so that the daemon finds the original as a kill left it.
-func countRecords(t *testing.T, a *lab.Appliance) int {
+// countRecords reads a copy of the database without migrating it, so that the daemon finds the original as a kill left it.
+func countRecords(t *testing.T, a *lab.Appliance) (count int) {
 	t.Helper()
 	dir := t.TempDir()
 	a.InPool(fmt.Sprintf("cp -a %s/state %s", a.Daemon().StateDir(), dir))
-	store, _, err := state.Open(filepath.Join(dir, "state"), filepath.Join(dir, "mirror"), slog.New(slog.DiscardHandler))
+	db, err := badger.Open(badger.DefaultOptions(filepath.Join(dir, "state")).WithLogger(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
-	records, err := state.Read(store, (*state.Tx).Shares)
-	if err != nil {
+	err = db.View(func(txn *badger.Txn) error {
+		it := txn.NewIterator(badger.IteratorOptions{Prefix: []byte{0x01, 0x13}}) // see state/keys.go
+		defer it.Close()
+		for it.Rewind(); it.Valid(); it.Next() {
+			count++
+		}
+		return nil
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if err := store.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return len(records)
+	return count
 }

@@ -2,7 +2,6 @@ package policy
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"btrmesh/mesh/cluster/peers"
@@ -10,47 +9,8 @@ import (
 	"btrmesh/state"
 )
 
-// Before trust existed, a policy without targets used any member that granted a pool. An upgrade keeps those members.
-
-// UpgradeTrust marks the present members for inheritTrust, if a release without trust wrote the store. Such a release
-// stored no reading of the clock, so UpgradeTrust must run before the first one.
-func (svc *Service) UpgradeTrust() error {
-	members := svc.Members.Snapshot().Members
-	return svc.Store.Update(func(tx *state.Tx) error {
-		me, err := tx.Appliance()
-		if err != nil || !me.ClockSeen.IsZero() {
-			return err
-		}
-		policies, err := tx.Policies()
-		if err != nil {
-			return fmt.Errorf("read policies: %w", err)
-		}
-		known, err := tx.Peers()
-		if err != nil {
-			return fmt.Errorf("read peers: %w", err)
-		}
-		choosesTargets := slices.ContainsFunc(policies, func(p state.Policy) bool { return len(p.Targets) == 0 })
-		knowsTrust := slices.ContainsFunc(known, func(p state.Peer) bool { return p.Trust != state.TrustUndecided })
-		if !choosesTargets || knowsTrust {
-			return nil
-		}
-		for id := range members {
-			if id == svc.Me {
-				continue
-			}
-			peer, _, err := tx.Peer(id)
-			if err != nil {
-				return fmt.Errorf("read peer %s: %w", id.Short(), err)
-			}
-			peer.ID = id
-			peer.PredatesTrust = true
-			if err := tx.PutPeer(peer); err != nil {
-				return fmt.Errorf("store peer %s: %w", id.Short(), err)
-			}
-		}
-		return nil
-	})
-}
+// Before trust existed, a policy without targets used any member that granted a pool. The migration of the state marks
+// those members, but only they can say whether they grant one.
 
 // inheritTrust trusts each member from before the upgrade if it grants a pool when it first answers.
 func (svc *Service) inheritTrust(ctx context.Context, r *records) error {

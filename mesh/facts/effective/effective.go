@@ -1,6 +1,6 @@
 // Package effective derives the settings that apply to one share in one place, and where each of them comes from.
 //
-// A task stores the resulting values, which the scheduler and earlier releases read. state.Overrides names the settings
+// A task stores the resulting values, which the scheduler reads. state.Overrides names the settings
 // that the owner has overridden. All functions are pure.
 package effective
 
@@ -110,21 +110,6 @@ func (e Settings) Revived(overridden []string) Settings {
 	for _, s := range setting.All {
 		hasSurvived := e.overrides(s) && !s.Equal(e.Settings, e.Policy)
 		e.setOverridden(s, hasSurvived || slices.Contains(overridden, s.Name))
-	}
-	return e
-}
-
-// Repaired returns the settings with the policy's values for those that an earlier release has dropped from the task,
-// because it does not know them.
-func (e Settings) Repaired() Settings {
-	for _, s := range setting.All {
-		mayBeDropped := s.Kind == setting.Omission || s.Name == setting.WhenFull || s.Name == setting.KeepAtLeast
-		if mayBeDropped && !s.IsSet(e.Settings) && !e.overrides(s) {
-			s.Copy(&e.Settings, e.Policy)
-		}
-	}
-	if e.Ignore == e.Policy.Ignore && !slices.Contains(e.Overridden, setting.Ignore.Name) {
-		e.IgnoreBindings = e.Policy.IgnoreBindings
 	}
 	return e
 }

@@ -84,7 +84,7 @@ func TestSettings_FollowThinsNoLongerHistory(t *testing.T) {
 		wantThins bool
 	}{{"last=9", false}, {"last=2", true}} {
 		next, kept := Of(keeping(c.stored), policy, ownHistory).Follow(thinning(policy))
-		if next.Thins() != c.wantThins || (len(kept) == 0) != c.wantThins || next.Repaired().Thins() != c.wantThins {
+		if next.Thins() != c.wantThins || (len(kept) == 0) != c.wantThins {
 			t.Errorf("%s: got %+v with %d kept settings", c.stored, next, len(kept))
 		}
 	}
@@ -98,17 +98,5 @@ func TestSettings_EditedEndsAnExceptionWithThePolicysValue(t *testing.T) {
 	}
 	if ended := own.Edited(task.Patch{KeepTarget: new("last=5")}, policy); len(ended.From(Exception)) > 0 {
 		t.Errorf("the exception remains: %v", ended.Overridden)
-	}
-}
-
-func TestSettings_RepairedRestoresOnlyDroppedSettings(t *testing.T) {
-	policy := thinning(keeping("last=5"))
-	policy.Ignore = "*.iso"
-	dropped := Of(keeping("last=5"), policy, nil)
-	if got := dropped.Repaired().Settings; got != policy {
-		t.Errorf("got %+v, want the policy's settings", got)
-	}
-	if got := dropped.Adopted().Repaired().Settings; got != dropped.Settings {
-		t.Errorf("an exception became %+v", got)
 	}
 }

@@ -323,14 +323,3 @@ func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	}
 	svc.mu.Unlock()
 }
-
-// PromotedFrom returns the source of each subvolume that was made from a local replica, as of the last report.
-func (svc *Service) PromotedFrom() map[btrfs.UUID]certs.ID {
-	sources := map[btrfs.UUID]certs.ID{}
-	for _, c := range svc.ReportOf(svc.Me).Copies {
-		if c.State == Promoted {
-			sources[c.Promotion.Subvolume] = c.ID.Source
-		}
-	}
-	return sources
-}

@@ -90,7 +90,7 @@ func move(tx *state.Tx, t state.Task, previous state.Share, f Found) error {
 	for i := range moving {
 		continueLineage(&moving[i], f.Relation)
 	}
-	if err := storeReleased(tx, next, moving...); err != nil {
+	if err := storeTasks(tx, next, moving...); err != nil {
 		return err
 	}
 	if len(moving) == len(tasks) {

@@ -6,8 +6,7 @@
 //
 // One pure function interprets renames and swaps, reconcile. A run or command stores its result for the whole share.
 //
-// Earlier releases keep identity and role in each task. Only legacy.go uses those fields. A task keeps the lineage of its
-// replica, because targets prune by it.
+// A task names the subvolume of its share. It also keeps the lineage of its replica, because targets prune by it.
 package shares
 
 import (
@@ -34,9 +33,18 @@ func Of(tx *state.Tx, t state.Task) (state.Share, error) {
 		return state.Share{}, fmt.Errorf("read the record of %s: %w", t.Share, err)
 	}
 	if !isStored {
-		return fromReleased(t), nil
+		return impliedBy(t), nil
 	}
 	return s, nil
+}
+
+// impliedBy returns the record for a task whose share has none yet.
+func impliedBy(t state.Task) state.Share {
+	s := state.Share{ID: Lineage(t), Subvolume: t.ShareUUID, Name: t.Share, Elsewhere: t.Elsewhere, Role: ReleasedRole(t.Phase)}
+	if MayBeFrozen(s.Role) {
+		s.Handover.Root = t.ShareUUID
+	}
+	return s
 }
 
 // Get is like Of, in a transaction of its own.
@@ -75,7 +83,7 @@ func (table Table) Of(t state.Task) state.Share {
 	if s, isStored := table.records[t.ShareUUID]; isStored {
 		return s
 	}
-	return fromReleased(t)
+	return impliedBy(t)
 }
 
 // TasksOf returns those of all that belong to the share with the given subvolume.
@@ -95,7 +103,7 @@ func change(tx *state.Tx, t *state.Task, edit func(*state.Share)) error {
 		return err
 	}
 	edit(&s)
-	toReleased(s, t)
+	pointAt(s, t)
 	return put(tx, s)
 }
 
@@ -108,7 +116,28 @@ func put(tx *state.Tx, s state.Share) error {
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}
-	return storeReleased(tx, s, TasksOf(all, s.Subvolume)...)
+	return storeTasks(tx, s, TasksOf(all, s.Subvolume)...)
+}
+
+// pointAt gives a task the subvolume and name of its share. The replica keeps its name.
+func pointAt(s state.Share, t *state.Task) {
+	if t.Share != s.Name {
+		t.ReplicaName = t.Replica()
+		t.Share = s.Name
+	}
+	t.ShareUUID = s.Subvolume
+	t.Elsewhere = s.Elsewhere
+}
+
+// storeTasks stores tasks as those of s.
+func storeTasks(tx *state.Tx, s state.Share, tasks ...state.Task) error {
+	for _, t := range tasks {
+		pointAt(s, &t)
+		if err := tx.PutTask(t); err != nil {
+			return fmt.Errorf("update task %s: %w", t.Name, err)
+		}
+	}
+	return nil
 }
 
 // Attach gives the share of a new task a record, unless it has one. id is the ID that the pool has for the subvolume,
@@ -133,7 +162,7 @@ func Attach(tx *state.Tx, t *state.Task, subvolume btrfs.Share, id btrfs.UUID, a
 		s.Guard = state.ShareGuard{}
 	}
 	inheritLineage(t, siblings)
-	toReleased(s, t)
+	pointAt(s, t)
 	return tx.PutShare(s)
 }
 

@@ -71,6 +71,31 @@ func MayBeFrozen(role state.Role) bool {
 // HasMoved reports whether a share has left for another appliance.
 func HasMoved(role state.Role) bool { return role == HandedOver || role == Superseded || role == Copy }
 
+// ReleasedPhase returns the phase of a task of a release that had only these two flags.
+func ReleasedPhase(enabled bool, handedOver time.Time) task.Phase {
+	switch {
+	case handedOver.IsZero():
+		return lifecycle.PhaseOf(state.Task{Enabled: enabled})
+	case enabled:
+		return task.HandingOver
+	}
+	return task.HandedOver
+}
+
+// ReleasedRole returns the role that the phase of a task implies for its share.
+func ReleasedRole(phase task.Phase) state.Role {
+	switch phase {
+	case task.HandingOver:
+		return HandingOver
+	case task.HandedOver:
+		return HandedOver
+	case task.Retired:
+		return Superseded
+	default:
+		return Live
+	}
+}
+
 // carriesRole reports whether t leads to the appliance that takes or has taken its share.
 func carriesRole(t state.Task) bool {
 	phase := lifecycle.PhaseOf(t)
@@ -119,7 +144,7 @@ func Apply(tx *state.Tx, t *state.Task, event lifecycle.Event, now time.Time) (c
 	if s.Role == HandingOver {
 		s.Handover = state.Handover{Root: s.Subvolume, Began: now}
 	}
-	toReleased(s, t)
+	pointAt(s, t)
 	return changed, put(tx, s)
 }
 

@@ -20,7 +20,7 @@ write() { # RELEASE TEST FIXTURE
 	rm -f "$3"/state/{ballast,DISCARD} # 33 MiB of padding that Open creates again
 }
 
-for release in 999400e 07e4518 eca60df 829dfe29 09c29e16 6018cfc7; do
+for release in 999400e 07e4518 eca60df 829dfe29 09c29e16 6018cfc7 e39943f6; do
 	[ -d $release ] || write $release TestWrite $release
 done
 if [ ! -d both ]; then

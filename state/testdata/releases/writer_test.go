@@ -38,6 +38,7 @@ func fill(v reflect.Value, name string) {
 	switch kind := v.Kind(); {
 	case v.Type() == reflect.TypeFor[time.Time]():
 		v.Set(reflect.ValueOf(noon.Add(time.Duration(n))))
+	case strings.HasSuffix(name, ".PackedIgnore"): // only the encoder sets it
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
 			fill(v.Field(i), name+"."+v.Type().Field(i).Name)

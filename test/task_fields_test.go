@@ -14,11 +14,8 @@ import (
 	"testing"
 )
 
-// releasedFields are the fields of state.Task that the record of its share has replaced.
-var releasedFields = []string{
-	"Elsewhere", "Lineage", "Restored", "PreviousName", "NewestAtRename", "ChangeAtRename", "Former",
-	"Handover", "HandedOver", "StandIn", "TookOverShare", "TookOverSnapshot",
-}
+// shareFields are the fields of state.Task that identify its share. Other code asks the record of the share.
+var shareFields = []string{"Elsewhere", "Lineage", "Restored"}
 
 // exportData returns an importer for the compiled packages that the program depends on.
 func exportData(t *testing.T, files *token.FileSet) types.Importer {
@@ -37,35 +34,35 @@ func exportData(t *testing.T, files *token.FileSet) types.Importer {
 }
 
 //test:full
-func TestLayers_OneFileUsesTheReleasedTaskFields(t *testing.T) {
+func TestLayers_OnlySharesIdentifiesAShareByItsTask(t *testing.T) {
 	files := token.NewFileSet()
 	config := types.Config{Importer: exportData(t, files)}
 	state, err := config.Importer.Import("btrmesh/state")
 	if err != nil {
 		t.Fatal(err)
 	}
-	isReleased := map[types.Object]bool{}
-	for _, name := range releasedFields {
+	isOfShare := map[types.Object]bool{}
+	for _, name := range shareFields {
 		field, _, _ := types.LookupFieldOrMethod(state.Scope().Lookup("Task").Type(), false, state, name)
-		isReleased[field] = true
+		isOfShare[field] = true
 	}
-	converted := map[string]bool{}
+	used := map[string]bool{}
 	for _, p := range packages(t) {
 		if !strings.HasPrefix(p.name(), "mesh") {
 			continue
 		}
 		for name, object := range usesIn(t, config, files, p) {
 			switch at := files.Position(name.Pos()); {
-			case !isReleased[object]:
-			case strings.HasSuffix(at.Filename, compatibilityFile):
-				converted[name.Name] = true
+			case !isOfShare[object]:
+			case p.name() == "mesh/facts/shares":
+				used[name.Name] = true
 			default:
 				t.Errorf("%s uses state.Task.%s; use the record of the share", at, name.Name)
 			}
 		}
 	}
-	if len(converted) != len(releasedFields) {
-		t.Errorf("%s converts only %v", compatibilityFile, converted)
+	if len(used) != len(shareFields) {
+		t.Errorf("package shares uses only %v", used)
 	}
 }
 

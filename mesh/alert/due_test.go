@@ -1,16 +1,15 @@
-package alert_test
+package alert
 
 import (
 	"slices"
 	"testing"
 	"time"
 
-	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 
-func TestDue_AlertsAndResolvesOnce(t *testing.T) {
+func TestDecide_AlertsAndResolvesOnce(t *testing.T) {
 	at := time.Date(2026, 11, 23, 3, 0, 0, 0, time.UTC)
 	late := control.Condition{
 		Code: "task.late", Subject: "photos", Level: control.Degraded, Since: at.Add(-10 * time.Minute),
@@ -21,9 +20,9 @@ func TestDue_AlertsAndResolvesOnce(t *testing.T) {
 	}
 	young, note := late, late
 	young.Since, note.Level = at.Add(-time.Minute), control.Note
-	sent := []state.Alert{{Code: "task.late", Subject: "photos", Text: "photos is late."}}
+	sent := []state.AlertDelivery{{Code: "task.late", Subject: "photos", Text: "photos is late."}}
 	for name, c := range map[string]struct {
-		sent  []state.Alert
+		sent  []state.AlertDelivery
 		now   []control.Condition
 		quiet bool
 		want  []string
@@ -40,7 +39,14 @@ func TestDue_AlertsAndResolvesOnce(t *testing.T) {
 		"quiet hours":             {sent, []control.Condition{refused}, true, []string{"nas-a: problem: vm is refused."}},
 	} {
 		var got []string
-		for _, m := range alert.Due(c.sent, c.now, at, c.quiet) {
+		for _, change := range decide(c.sent, ownCauses(c.now), moment{at: at, quiet: c.quiet}) {
+			if change.kind == followed {
+				continue
+			}
+			m := alertOf(change.delivery)
+			if change.kind == resolved {
+				m = resolutionOf(change.delivery)
+			}
 			m.Appliance = "nas-a"
 			got = append(got, m.Title())
 		}
