@@ -56,24 +56,36 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	return &Disk{Pool: pool, Replicas: replicas, claims: claims, target: target}, nil
 }
 
-// readAlarms returns the snapshots that precede an unacknowledged mass change, by local UUID.
-func readAlarms(pool *btrfs.Pool) (map[btrfs.UUID]bool, error) {
-	content, err := pool.ReadMeta(receive.PinsFile)
+// precedesMassChange reports whether a snapshot is the last one before an unacknowledged mass change.
+func precedesMassChange(pool *btrfs.Pool, snapshot btrfs.UUID) (bool, error) {
+	content, err := pool.ReadRecord(snapshot.String())
 	if err != nil || content == nil {
-		return nil, err
+		return false, err
 	}
-	var pins []struct {
-		Snapshot btrfs.UUID `json:"snapshot"`
-		model.Pin
+	var record struct {
+		Pins []model.Pin `json:"pins"`
 	}
-	if err := json.Unmarshal(content, &pins); err != nil {
-		return nil, fmt.Errorf("read %s: %w", receive.PinsFile, err)
+	if err := json.Unmarshal(content, &record); err != nil {
+		return false, fmt.Errorf("read the record of snapshot %s: %w", snapshot, err)
 	}
-	alarms := map[btrfs.UUID]bool{}
-	for _, pin := range pins {
-		alarms[pin.Snapshot] = alarms[pin.Snapshot] || pin.Alarm
+	return slices.ContainsFunc(record.Pins, isAlarm), nil
+}
+
+func isAlarm(pin model.Pin) bool { return pin.Alarm }
+
+// beforeMassChange returns the first snapshot of r that precedes an unacknowledged mass change, or "".
+func (d *Disk) beforeMassChange(r receive.Replica) (string, error) {
+	content, readErr := d.Pool.ReadMeta(receive.PinsFile)
+	unrecorded, parseErr := receive.ParsePinsFile(d.Pool.Path(), content)
+	errs := []error{readErr, parseErr}
+	for _, s := range r.Snapshots {
+		precedes, err := precedesMassChange(d.Pool, s.UUID)
+		if precedes || slices.ContainsFunc(unrecorded[s.UUID], isAlarm) {
+			return s.Dir, nil
+		}
+		errs = append(errs, err)
 	}
-	return alarms, nil
+	return "", errors.Join(errs...)
 }
 
 // explainDisk says why dir yields no replicas. err is nil if it has none.
@@ -95,7 +107,6 @@ func (d *Disk) Close() error { return d.Pool.Close() }
 
 // Backup returns d as a Backup, whose Close closes d.
 func (d *Disk) Backup() *Backup {
-	alarms, alarmsErr := readAlarms(d.Pool)
 	b := &Backup{Kind: OnDisk, Location: d.Pool.Path(), Replicas: d.Replicas, Claims: d.claims, Close: d.Close}
 	b.Store = func(r receive.Replica) Store {
 		store := &Local{Open: d.Pool.OpenUUID}
@@ -104,12 +115,7 @@ func (d *Disk) Backup() *Backup {
 		}
 		return store
 	}
-	b.BeforeMassChange = func(r receive.Replica) (string, error) {
-		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return alarms[s.UUID] }); i >= 0 {
-			return r.Snapshots[i].Dir, nil
-		}
-		return "", alarmsErr
-	}
+	b.BeforeMassChange = d.beforeMassChange
 	return b
 }
 

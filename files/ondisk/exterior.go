@@ -13,7 +13,7 @@ import (
 
 // Exterior is all that a vault shows without its key.
 type Exterior struct {
-	Label     Label     // zero until a release after 1.2.0 has written the vault, and if it is damaged
+	Label     Label     // zero if the vault has none, or it is damaged
 	IsRestics bool      // restic made all its keys, so it is no vault of an appliance
 	WrittenAt time.Time // of its newest snapshot file
 }

@@ -101,7 +101,7 @@ func sealFile[T Index | Snapshot | Lock](c *Codec, value T, limit int) ([]byte, 
 }
 
 // openFile decodes an index, snapshot or lock file of at most limit bytes of JSON. It overwrites content.
-func openFile[T Index | Snapshot | Lock](c *Codec, content []byte, limit int) (T, error) {
+func openFile[T Index | storedSnapshot | Lock](c *Codec, content []byte, limit int) (T, error) {
 	var value, zero T
 	document, err := c.key.Open(content)
 	if err != nil {

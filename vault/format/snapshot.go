@@ -29,9 +29,8 @@ type Snapshot struct {
 	Original       *ID       `json:"original,omitempty"` // the file from which restic made this one
 	Excludes       []string  `json:"excludes,omitempty"`
 
-	// Record is stored twice. restic drops this member whenever it rewrites a snapshot, but earlier releases read no other.
-	// The second copy is an entry of Excludes, which restic keeps and, unlike a tag, neither lists nor lets anyone change.
-	Record json.RawMessage `json:"btrmesh,omitempty"`
+	// Record is stored as an entry of Excludes, which restic keeps and, unlike a tag, neither lists nor lets anyone change.
+	Record json.RawMessage `json:"-"`
 }
 
 // recordPrefix starts the entry of Excludes that holds the record. It would be a comment in a file of patterns.
@@ -54,10 +53,11 @@ func (c *Codec) EncodeSnapshot(snapshot Snapshot) ([]byte, error) {
 
 // DecodeSnapshot decodes a snapshot file. It overwrites content.
 func (c *Codec) DecodeSnapshot(content []byte) (Snapshot, error) {
-	snapshot, err := openFile[Snapshot](c, content, MaxSnapshotSize)
+	stored, err := openFile[storedSnapshot](c, content, MaxSnapshotSize)
 	if err != nil {
 		return Snapshot{}, err
 	}
+	snapshot := stored.upgraded()
 	if snapshot.Tree.IsZero() {
 		return Snapshot{}, fmt.Errorf("%w: the snapshot names no tree", ErrMalformed)
 	}

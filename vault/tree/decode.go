@@ -180,11 +180,7 @@ func (f *nodeFields) scan(s *scanner, key []byte) {
 	case "generic_attributes":
 		f.scanGenericAttributes(s)
 	default:
-		if field, isOurs := bytes.CutPrefix(key, []byte("btrmesh_")); isOurs {
-			f.scanExtension(s, field)
-		} else {
-			s.skip()
-		}
+		f.scanOtherMember(s, key)
 	}
 }
 
@@ -243,7 +239,7 @@ func (f *nodeFields) node() Node {
 	}
 	slices.SortFunc(n.Xattrs, compareXattrs) // restic stores them in the order of the file system
 
-	// restic's "repair snapshots" takes lost blobs out of a file, and drops the members that earlier releases added.
+	// restic's "repair snapshots" takes lost blobs out of a file, but keeps the generic attribute as it is.
 	lostBlobs := len(n.Content) < len(n.Sizes) || len(n.Content) == 0
 	if f.hasExtension && lostBlobs {
 		n.Sizes = nil
@@ -263,7 +259,7 @@ func (s *scanner) xattrs() (all []filetree.Xattr) {
 			switch string(key) {
 			case "name":
 				x.Name = string(s.string())
-			case "btrmesh_name":
+			case rawNameMember:
 				rawName = string(s.base64())
 			case "value":
 				x.Value = s.base64()

@@ -11,8 +11,6 @@
 //	xattr_names  the names of all extended attributes in Base64, if one is not UTF-8
 //	stub         true for the placeholder of a nested subvolume
 //
-// Earlier releases stored them in the node itself with the prefix "btrmesh_", and a name as "btrmesh_name" in its attribute.
-//
 // The meaning of a field never changes, and the decoder ignores the fields that it does not know.
 //
 // A restore turns the trees into a send stream. To resume at the receiver's checkpoint, it generates the earlier metadata again, which

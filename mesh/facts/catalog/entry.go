@@ -61,15 +61,15 @@ func (p *Pool) read() (reading, error) {
 	if err != nil {
 		return reading{}, err
 	}
-	legacy, err := p.readPinFile()
+	all, err := p.storedPins(stored)
 	if err != nil {
 		return reading{}, err
 	}
 	clock := p.catalog.Clock()
-	return reading{Pool: p, stored: stored, pins: pinsInForce(stored, legacy, clock), clock: clock}, nil
+	return reading{Pool: p, stored: stored, pins: pinsInForce(all, clock), clock: clock}, nil
 }
 
-// readWithoutPins is for callers that delete nothing, and must work even if pins.json is corrupt.
+// readWithoutPins is for callers that delete nothing, and must work even if the pins are unreadable.
 func (p *Pool) readWithoutPins() (reading, error) {
 	stored, err := p.records()
 	if err != nil {
@@ -166,8 +166,7 @@ func (r reading) sourceEntry(snap btrfs.Snapshot) Entry {
 	if of := stored.Original; of != nil {
 		e.Share = of.Share
 		e.Lineage = of.Lineage
-		e.Damage = of.Damage
-		e.Damage.Suspected = of.Damage.Suspected && !e.IsFiltered() // see HoldCopy
+		e.Damage = of.damage(e.IsFiltered())
 	}
 	e.Condition = e.Damage.Condition()
 	if !snap.ReadOnly {
@@ -201,8 +200,8 @@ func (p *Pool) ReplicaEntries(replica receive.Replica) ([]Entry, error) {
 	return r.replicaEntries(replica, known), nil
 }
 
-// knownAbout returns the entry of a replica in the database, which tells of damage that a failing pool or
-// an earlier release did not mark.
+// knownAbout returns the entry of a replica in the database, which tells of damage that the pool has no
+// mark for, as when it was failing.
 func (p *Pool) knownAbout(replica receive.Replica) (state.Replica, error) {
 	source, noSidecar := certs.ParseID(replica.Source)
 	if noSidecar != nil {

@@ -9,7 +9,7 @@ import (
 	"btrmesh/state"
 )
 
-// Label returns the label of a replica. For one that has had no run since an earlier release, or is in a vault, it uses
+// Label returns the label of a replica. For one that has none stored, or is in a vault, it uses
 // known, the replica's entry in the database.
 func (p *Pool) Label(replica receive.Replica, known state.Replica) (model.Label, error) {
 	if len(replica.Snapshots) == 0 {

@@ -27,7 +27,7 @@ type relations struct {
 type nested struct {
 	local, origin btrfs.UUID
 	record        model.Provenance
-	set           btrfs.UUID // relates snapshots of earlier releases, together with taken
+	set           btrfs.UUID // relates snapshots without a list of parts, together with taken
 	taken         time.Time
 }
 

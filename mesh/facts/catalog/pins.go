@@ -17,21 +17,9 @@ type pins map[btrfs.UUID][]model.Pin
 // a crash interrupted the guard.
 const incidentSpread = time.Hour
 
-// pinsInForce returns the pins that have not expired. The pins that the guard set together with an
+// pinsInForce removes the expired pins from all, and returns it. The pins that the guard set together with an
 // alarm last as long as the alarm.
-func pinsInForce(stored records, legacy []filePin, clock model.Clock) pins {
-	all := pins{}
-	for name, r := range stored {
-		if len(r.Pins) == 0 {
-			continue
-		}
-		if snapshot, err := btrfs.ParseUUID(name); err == nil {
-			all[snapshot] = slices.Clone(r.Pins)
-		}
-	}
-	for _, entry := range legacy {
-		all[entry.Snapshot] = withPin(all[entry.Snapshot], entry.Pin)
-	}
+func pinsInForce(all pins, clock model.Clock) pins {
 	var alarms []time.Time
 	for _, list := range all {
 		for _, pin := range list {
@@ -160,13 +148,13 @@ func (p *Pool) changePins(snapshot btrfs.UUID, change func([]model.Pin) []model.
 	if err != nil {
 		return err
 	}
-	legacy, err := p.readPinFile()
+	all, err := p.storedPins(stored)
 	if err != nil {
 		return err
 	}
-	all := pinsInForce(stored, legacy, clock)
+	all = pinsInForce(all, clock)
 	all[snapshot] = change(all[snapshot])
-	for pinned, list := range all { // this also moves legacy pins into records, and drops expired ones
+	for pinned, list := range all { // this also drops the expired ones
 		r := stored.of(pinned)
 		isRepaired := pinned == snapshot && r.err != nil
 		if slices.Equal(r.Pins, list) && !isRepaired {
@@ -177,5 +165,5 @@ func (p *Pool) changePins(snapshot btrfs.UUID, change func([]model.Pin) []model.
 			return err
 		}
 	}
-	return p.writePinFile(all)
+	return p.pinsRecorded()
 }

@@ -1,17 +1,14 @@
 package catalog
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/parse"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
 )
 
@@ -57,20 +54,7 @@ func TestPins_OfAnIncidentLastUntilItIsAcknowledged(t *testing.T) {
 	f.want(f.received(), "encrypted")
 }
 
-// earlierRelease is the type in which release eca60df reads and rewrites pins.json.
-type earlierRelease []struct {
-	Snapshot btrfs.UUID `json:"snapshot"`
-	control.Pin
-}
-
-func (f *fixture) pinFile() (entries earlierRelease) {
-	content, err := f.fake.ReadMeta(receive.PinsFile)
-	f.check(err)
-	f.check(json.Unmarshal(content, &entries))
-	return entries
-}
-
-func TestPins_AreSharedWithEarlierReleases(t *testing.T) {
+func TestPins_MoveFromTheFileOfEarlierReleasesIntoRecords(t *testing.T) {
 	f := newFixture(t)
 	old, added := f.send("1"), f.send("2")
 	f.send("3")
@@ -79,13 +63,21 @@ func TestPins_AreSharedWithEarlierReleases(t *testing.T) {
 		t.Errorf("the pin of the earlier release is %+v", pin)
 	}
 	f.check(f.AddPin(added.UUID, model.Pin{Kind: model.PinManual}))
-	if entries := f.pinFile(); len(entries) != 2 {
-		t.Errorf("an earlier release would see the pins %+v", entries)
+	if content, err := f.fake.ReadMeta(receive.PinsFile); content != nil || err != nil {
+		t.Errorf("the file remains: %s, %v", content, err)
 	}
-	f.check(f.fake.RemoveMeta(receive.PinsFile))
 	f.restart()
 	f.pruneReplica()
 	f.want(f.received(), "1 2 3")
+}
+
+func TestPins_AStaleCopyBringsNoneBack(t *testing.T) {
+	f := newFixture(t)
+	unpinned := f.send("1")
+	f.send("2")
+	f.check(f.fake.WriteMeta(receive.PinsFile, fmt.Appendf(nil, `[{"snapshot":"%s","kind":"manual","copy":true}]`, unpinned.UUID)))
+	f.pruneReplica()
+	f.want(f.received(), "2")
 }
 
 func TestUnpin_WorksOnAFullPool(t *testing.T) {
@@ -116,7 +108,7 @@ func TestRecords_EndWithTheirSnapshots(t *testing.T) {
 	f.send("1")
 	f.send("2")
 	f.pruneTask(TaskState{})
-	f.check(f.fake.ReleaseSnapshot(t.Context(), f.take("deleted by an earlier release"), f.task.Name))
+	f.check(f.fake.ReleaseSnapshot(t.Context(), f.take("deleted by hand"), f.task.Name))
 	f.restart()
 	if names, err := f.fake.RecordNames(); err != nil || !slices.Equal(names, []string{f.parent.UUID.String()}) {
 		t.Errorf("the records are %v, %v", names, err)

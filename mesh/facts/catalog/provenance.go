@@ -11,7 +11,7 @@ import (
 )
 
 // Record stores the provenance of a source snapshot that has just been taken. A snapshot whose record
-// is lost in a power failure is treated like one of an earlier release.
+// is lost in a power failure is treated like one without provenance.
 func (p *Pool) Record(ctx context.Context, snap btrfs.Snapshot, provenance model.Provenance) error {
 	sequence, err := p.disk.LastChange(ctx, snap)
 	if err != nil {
@@ -98,7 +98,6 @@ func (p *Pool) HoldCopy(ctx context.Context, of Entry, task string) (btrfs.Snaps
 	}
 	if of.IsFiltered() {
 		of.Provenance.Inexact = true
-		of.Damage.Suspected = true // for earlier releases, which would roll back to it and delete the ignored files
 	}
 	err = p.changeRecord(snap.UUID.String(), of.IsFiltered(), func(r *record) {
 		r.Provenance = &of.Provenance

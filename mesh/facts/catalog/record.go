@@ -16,10 +16,11 @@ import (
 // recordVersion is the format version of a record. Fields may be added without raising it.
 const recordVersion = 1
 
-// filteredVersion is that of an unfinished reversion to a filtered snapshot. An earlier release must not resume it.
+// filteredVersion is that of an unfinished reversion to a filtered snapshot. A reader that ignored the filter would delete
+// the ignored files.
 const filteredVersion = 2
 
-// longFilterVersion is like filteredVersion for a long list of patterns, which release 1.2.0 cannot read.
+// longFilterVersion is like filteredVersion for a long list of patterns, which is packed.
 const longFilterVersion = 3
 
 // record is the content of a file in .btrmesh/records. Its name says which fields it has.
@@ -31,7 +32,6 @@ type record struct {
 	Pins       []model.Pin       `json:"pins,omitempty"`
 	Provenance *model.Provenance `json:"provenance,omitempty"`
 	Original   *original         `json:"original,omitempty"`
-	Alarmed    bool              `json:"alarmed,omitempty"` // only earlier releases use it
 	Review     *model.Review     `json:"review,omitempty"`
 
 	Restoration *model.Restoration `json:"restoration,omitempty"` // see restoredPrefix
@@ -46,7 +46,7 @@ type record struct {
 	Routine      model.Routine `json:"routine,omitempty"`     // beside Guard
 	Label        model.Label   `json:"label,omitzero"`        // see model.LabelRecord
 
-	// FolderReversion is apart from Reversion, which an earlier release would resume or undo for the whole share.
+	// FolderReversion is apart from Reversion, which is resumed or undone for the whole share.
 	FolderReversion *model.Reversion `json:"folder_reversion,omitempty"` // see folderPrefix
 
 	err error // why it cannot be read
@@ -82,7 +82,7 @@ func (r record) version() int {
 }
 
 func (r record) isEmpty() bool {
-	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Review != nil || r.Provenance != nil
+	describesSnapshot := len(r.Pins) > 0 || r.Review != nil || r.Provenance != nil
 	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil || r.FolderReversion != nil
 	describesReplica := r.answers() != Answers{} || r.Label != model.Label{}
 	return !describesSnapshot && !describesShare && !describesReplica && len(r.Timeline.Epochs) == 0
@@ -198,7 +198,7 @@ func (p *Pool) forget(snapshot btrfs.UUID) error {
 	return p.changeRecord(snapshot.String(), false, func(r *record) { *r = record{} })
 }
 
-// sweepRecords removes the records of the snapshots and shares that a crash, a user or an older release deleted.
+// sweepRecords removes the records of the snapshots and shares that a crash or a user deleted.
 func (p *Pool) sweepRecords() error {
 	all, err := p.records()
 	if err != nil {

@@ -28,7 +28,7 @@ func (noShares) Claim(string) error                                  { return ni
 func (noShares) Close() error                                        { return nil }
 func (noShares) LayBy()                                              {}
 
-// Earlier releases cannot read a vault, so it needs none of the files that a pool has for them.
+// A vault has none of the files that a pool keeps in .btrmesh.
 
 func (noShares) ReadMeta(string) ([]byte, error) { return nil, nil }
 func (noShares) WriteMeta(string, []byte) error  { return nil }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/seq"
@@ -88,23 +87,16 @@ func inOrderOfTrust(files []repo.Stored) []repo.Stored {
 	})
 }
 
-// recordOf returns the record that fits the present content of a file. Earlier releases stored it where restic drops it,
-// so it falls back on the path, the time and the tree.
+// recordOf returns the record that fits the present content of a file.
 func recordOf(file repo.Stored, byPath map[string][]snapshot) (record, error) {
-	switch {
-	case len(file.Record) > 0:
-		about, err := parseRecord(file.Record)
-		if err == nil && about.Snapshot != nil && cmp.Or(about.Snapshot.Tree, file.Tree) != file.Tree {
-			about.Snapshot = new(about.Snapshot.editedTo(file.Tree))
-		}
-		return about, err
-	case !strings.HasPrefix(file.ProgramVersion, programName) || len(file.Paths) != 1:
-		return record{}, errForeign
-	case file.Paths[0] == manifestPath:
-		return record{Manifest: &manifest{}}, nil
+	if len(file.Record) == 0 {
+		return inferRecord(file, byPath)
 	}
-	inferred := inferFacts(file, byPath[file.Paths[0]])
-	return record{Snapshot: &inferred}, inferred.check()
+	about, err := parseRecord(file.Record)
+	if err == nil && about.Snapshot != nil && about.Snapshot.describesOtherTree(file.Tree) {
+		about.Snapshot = new(about.Snapshot.editedTo(file.Tree))
+	}
+	return about, err
 }
 
 // parseRecord decodes and validates the record of a snapshot file.

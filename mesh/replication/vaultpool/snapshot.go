@@ -18,7 +18,7 @@ import (
 // recordVersion is the format version of a record and of the files in snapshotsDir. Fields may be added without raising it.
 const recordVersion = 1
 
-// filteredVersion is that of a snapshot that leaves files out. Earlier releases pass over it.
+// filteredVersion is that of a snapshot that leaves files out. A reader that ignored the filter would take it for whole.
 const filteredVersion = 2
 
 func isKnownVersion(version int) bool { return version == recordVersion || version == filteredVersion }
@@ -37,7 +37,7 @@ type facts struct {
 	Subvolume btrfs.UUID `json:"subvolume"` // the local snapshot that was read
 	Path      string     `json:"path"`      // of the share's root in the repository's tree
 
-	Tree       format.ID  `json:"tree,omitzero"`        // that these facts describe; earlier releases stored none
+	Tree       format.ID  `json:"tree,omitzero"`        // that these facts describe; may be zero, see upgrade.go
 	EditedFrom btrfs.UUID `json:"edited_from,omitzero"` // the origin that it had before restic changed its tree
 	Inferred   bool       `json:"inferred,omitempty"`   // restic has dropped its record
 

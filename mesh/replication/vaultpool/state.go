@@ -18,7 +18,7 @@ import (
 // The format versions of vault.json, which also cover the credentials. Fields may be added without raising them.
 const (
 	stateVersion    = 1
-	sshStateVersion = 2 // only for a vault on an SSH server, so that earlier releases still read the others
+	sshStateVersion = 2 // only for a vault on an SSH server
 )
 
 // State is what an appliance stores about a vault, apart from its secrets and snapshots.

@@ -117,8 +117,7 @@ func requestFor(u Upload, history []snapshot) (backup.Request, *snapshot) {
 	switch {
 	case parent != nil:
 		req.Parent = parent.trees()
-		// restic cannot rewrite the trees of earlier releases, so none of them is reused.
-		req.Distrust = req.Distrust || parent.Facts.Tree.IsZero()
+		req.Distrust = req.Distrust || !parent.Facts.hasReusableTrees()
 	case len(history) > 0:
 		req.Hint = history[len(history)-1].trees()
 	}
