@@ -54,7 +54,7 @@ func (t *Target) AdoptParent(ctx context.Context, replica Replica, parent btrfs.
 	return r.commitBefore(ctx, replica)
 }
 
-// parentSubject describes the parent of child like a snapshot of an earlier release, which has no provenance. The time at
+// parentSubject describes the parent of child as a snapshot without provenance. The time at
 // which the other tool received it stands for the time at which it was taken. That clock may be ahead of the source's.
 func parentSubject(child Subject, parent btrfs.Subvolume) Subject {
 	taken := parent.OTime

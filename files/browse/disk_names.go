@@ -24,8 +24,8 @@ type diskSetup struct {
 	} `json:"tasks"`
 }
 
-// readClaims returns one claim for each replica, even with an error. The disks of earlier releases have no labels, and
-// those of a target have no setup.
+// readClaims returns one claim for each replica, even with an error. A replica may have no label, and
+// the disks of a target have no setup.
 func readClaims(pool *btrfs.Pool, replicas []receive.Replica) ([]NameClaim, error) {
 	var claims []NameClaim
 	var failures []error

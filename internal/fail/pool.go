@@ -34,10 +34,10 @@ func ShareNotGranted(target, source, pool, share string) *problem.Error {
 	return problem.Fail(problem.CodeNotGranted, "target", target, "source", source, "pool", pool, "unlisted", share)
 }
 
-// PartNotGranted reports that the grant of an older release covers a share but not a subvolume inside it.
+// PartNotGranted reports that a grant for exact names covers a share but not a subvolume inside it.
 func PartNotGranted(target, source, pool, part string) *problem.Error {
 	return ShareNotGranted(target, source, pool, part).
-		Fact("the grant on %s comes from an older release and does not include nested subvolumes; list each one", target)
+		Fact("the grant on %s is for exact names and does not include nested subvolumes; list each one", target)
 }
 
 // RemotePoolAbsent reports that a pool of a peer is unavailable.

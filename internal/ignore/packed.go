@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 )
 
-// maxShortBytes is the limit of release 1.2.0, which rejects any record with a longer list.
+// maxShortBytes is the size of the longest list that is stored as plain text. It is part of the stored format.
 const maxShortBytes = 4 << 10
 
 // packedPrefix is the format version of a packed list. Base64 of a deflate stream follows.
@@ -24,7 +24,7 @@ const Unknown Patterns = "*\n(a long list that only a later release can read)"
 
 var errPackedVersion = errors.New("unpack patterns: unknown format version")
 
-// IsLong reports whether p is stored packed, in a field that earlier releases do not read.
+// IsLong reports whether p is stored packed, in a field of its own.
 func (p Patterns) IsLong() bool { return len(p)+len("\n") > maxShortBytes }
 
 // lastPacked saves compressing the list of a policy again for each of its tasks and copies in a report.
@@ -77,8 +77,7 @@ func unpack(text string) (Patterns, error) {
 	return Patterns(list), nil
 }
 
-// Stow moves a long list in the settings of a task or policy to another field of their stored form. Release 1.2.0 then finds
-// no patterns and copies all files. It would refuse to recover such a policy, and could not read its own snapshots.
+// Stow packs a long list in the settings of a task or policy into another field of their stored form, which has a size limit.
 func Stow(list, packed *string) error {
 	if !Patterns(*list).IsLong() {
 		return nil

@@ -51,7 +51,7 @@ func TestGrant_StoredExactListNeedsNestedSubvolumeListed(t *testing.T) {
 	lab.UpgradeTogether(a, b)
 	l.WaitUntilOnline()
 
-	const explanation = "older release"
+	const explanation = "for exact names"
 	const hint = "on nas-b: sudo btrmesh pool allow tank nas-a --add-share photos/raw"
 	add := []string{"task", "add", "photos/raw", "--to", "nas-b", "--every", "1h"}
 	a.Refuses(problem.ExitNotAllowed, explanation, add...)

@@ -8,7 +8,7 @@ import (
 // AllowedShares is the list of shares in a grant. The zero value allows every share.
 type AllowedShares struct {
 	Names []string
-	// ExactOnly is set for the grant of an older release, which does not include nested subvolumes.
+	// ExactOnly means that Names do not include nested subvolumes; see state.ScopeExact.
 	ExactOnly bool
 }
 

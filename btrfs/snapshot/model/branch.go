@@ -20,7 +20,7 @@ type Fork struct {
 	Origin btrfs.UUID `json:"origin,omitzero"`
 
 	// A history that continues from a filtered copy has the work up to FilteredSequence, but not the files that Filter
-	// ignores. Its Sequence is zero, so that earlier releases keep their whole copies too.
+	// ignores. Its Sequence is zero, so that the whole copies are kept.
 	FilteredSequence uint64    `json:"filtered_sequence,omitempty"`
 	Filter           ignore.ID `json:"filter,omitempty"`
 }

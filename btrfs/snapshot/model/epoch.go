@@ -11,7 +11,7 @@ type Epoch struct {
 	After uint64 `json:"after"` // the sequences up to this one belong to earlier epochs
 }
 
-// Epochs lists the last epochs that led to a state of a subvolume, oldest first. Earlier releases record none.
+// Epochs lists the last epochs that led to a state of a subvolume, oldest first. It is empty without provenance.
 type Epochs []Epoch
 
 const (

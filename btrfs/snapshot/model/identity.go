@@ -6,7 +6,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-// ShareID returns the ID of the share that s was taken of. The lineage stands in for a snapshot of an earlier release.
+// ShareID returns the ID of the share that s was taken of. The lineage stands in for a snapshot without provenance.
 func (s Snapshot) ShareID() btrfs.UUID { return cmp.Or(s.Provenance.ID, s.Lineage, s.Share) }
 
 // IsOfSameShare reports whether two snapshots were taken of one share.

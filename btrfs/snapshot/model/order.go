@@ -124,7 +124,7 @@ func (p *pile) showsIdle(s Position) bool {
 	})
 }
 
-// hasLeft reports whether p has moved on from the subvolume of s without a record, as an older release does.
+// hasLeft reports whether p has moved on from the subvolume of s without a record, as between snapshots without provenance.
 func (p *pile) hasLeft(s Position) bool {
 	return slices.ContainsFunc(p.starts, func(i int) bool {
 		return p.states[i-1].Subvolume == s.Subvolume && Compare(p.states[i], s) == Unordered

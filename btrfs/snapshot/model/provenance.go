@@ -15,15 +15,15 @@ import (
 // ProvenanceVersion is the format version of Provenance. Fields may be added without raising it.
 const ProvenanceVersion = 1
 
-// MaxProvenanceBytes limits an encoded Provenance, so that it fits into a wire frame and into the
-// snapshot.json that older releases can read.
+// MaxProvenanceBytes limits an encoded Provenance, so that it fits into a wire frame and into
+// snapshot.json.
 const MaxProvenanceBytes = 40 << 10
 
 // Provenance holds the facts that only the source knows when it takes a snapshot. They never change and
-// travel with every copy; see At. A snapshot that an older release took or forwarded has the zero value.
+// travel with every copy; see At. It is zero for a snapshot that has no record, such as one adopted from another tool.
 type Provenance struct {
 	Version int `json:"version"`
-	// ID is that of the share; see state.Share. Snapshots of earlier releases lack it.
+	// ID is that of the share; see state.Share. It may be zero; see Snapshot.ShareID.
 	ID btrfs.UUID `json:"id,omitzero"`
 
 	// Sequence orders the snapshots of one subvolume. Zero is unknown. Equal values mean equal content, unless
@@ -59,7 +59,7 @@ type Provenance struct {
 	// UTCOffset is the source's time zone, in seconds east of UTC. Retention counts days in it.
 	UTCOffset int `json:"utc_offset,omitempty"`
 
-	// ListsParts reports whether Parts is complete. It is false for a snapshot of an older release, and
+	// ListsParts reports whether Parts is complete. It is false for a snapshot without provenance, and
 	// for a share with too many nested subvolumes to list. The parts of such a snapshot are the
 	// snapshots of its set that have the same time.
 	ListsParts bool   `json:"lists_parts,omitempty"`

@@ -58,7 +58,7 @@ func (r rollbackOf) result() Snapshot {
 }
 
 // skipped returns the snapshots between the target of r and the last one that it declines. They include those that no
-// sequence places: of an earlier release, or of another appliance during a failover.
+// sequence places: those without provenance, or of another appliance during a failover.
 func (r rollbackOf) skipped(history []Snapshot) []Snapshot {
 	target := slices.IndexFunc(history, func(s Snapshot) bool { return s.Origin == r.To })
 	if target < 0 {

@@ -49,7 +49,7 @@ func (r *Reversion) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// HasLongPatterns reports whether a part has a filter that release 1.2.0 cannot read.
+// HasLongPatterns reports whether a part has a filter that is stored packed.
 func (r Reversion) HasLongPatterns() bool {
 	return slices.ContainsFunc(r.Parts, func(part RevertedPart) bool { return part.Ignored.Patterns.IsLong() })
 }

@@ -22,7 +22,7 @@ type Library interface {
 	Members(outer model.Snapshot) []Member
 }
 
-// Member is a history that may have been nested in a snapshot of an older release.
+// Member is a history that may have been nested in a snapshot that does not list its parts.
 type Member struct {
 	Path    string // relative to the snapshot's share
 	Current bool   // it may fill a placeholder even without a snapshot of the same time

@@ -25,7 +25,7 @@ import (
 )
 
 // handedOverIn returns every subvolume that the source has handed over inside the share of r. The last
-// snapshot of the share may not list them all, for example if an earlier release took it.
+// snapshot of the share may not list them all, for example if it has no provenance.
 func (svc *Service) handedOverIn(r inventory.Replica) []model.Part {
 	tree := sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return id == r.ID.Source }))
 	writer, _ := tree.Writer(r.Route())

@@ -262,7 +262,7 @@ func (t *takingOver) continues(r inventory.Replica, own state.Task) bool {
 	if shares.HasMoved(record.Role) && newest.ShareID() == record.ID {
 		return true
 	}
-	// The share may not have noticed the failover, and the snapshots of an earlier release have no ID.
+	// The share may not have noticed the failover, and a snapshot without provenance has no ID.
 	if promoted := t.promotionOf(own).Subvolume; promoted == newest.Share || promoted == newest.Lineage {
 		return !promoted.IsZero()
 	}

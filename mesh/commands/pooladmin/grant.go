@@ -49,7 +49,7 @@ type Terms struct {
 	GuardPercent   *int64
 	Shares         []string
 	AddShares      []string // extends the list of allowed shares, if there is one
-	Widen          bool     // Shares includes nested subvolumes even if it repeats the exact list of an earlier release
+	Widen          bool     // Shares includes nested subvolumes even if it repeats a list with state.ScopeExact
 }
 
 // Allowed is the result of Allow.

@@ -22,7 +22,7 @@ func (p *Set) mayRename(ctx context.Context, pool *Pool, v View) bool {
 	return slices.ContainsFunc(replicas, func(r receive.Replica) bool { return r.Source == p.Me })
 }
 
-// renameForRockstor durably converts the names that an earlier release or another system has left in a pool of Rockstor.
+// renameForRockstor durably converts the names in a pool of Rockstor that were given without regard to it.
 // It reports whether none is left.
 func renameForRockstor(ctx context.Context, pool *Pool, log *slog.Logger) bool {
 	disk, isDisk := pool.Opened.(*btrfs.Pool)

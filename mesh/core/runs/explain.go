@@ -325,11 +325,7 @@ func ToldOf(rec state.Run) *problem.Error {
 	if rec.Code == "" {
 		return new(problem.Error)
 	}
-	explained := problem.Explain(rec.Code, rec.Args)
-	if rec.Message != "" && len(rec.Args) == 0 { // release 999400e stored the finished text
-		explained.Msg, explained.Facts, explained.Hints = rec.Message, nil, rec.Hints
-	}
-	return explained
+	return withStoredText(problem.Explain(rec.Code, rec.Args), rec)
 }
 
 // ReasonOf returns the error message of a run without its final full stop.

@@ -13,7 +13,7 @@ import (
 const maxNestingDepth = 16
 
 // partsOf returns the nested subvolumes that c needs to be whole: those that its snapshot lists and, if it passes
-// for up to date, those that the share has gained since. If an earlier release stored c without that list, they
+// for up to date, those that the share has gained since. If its snapshot has no such list, they
 // are those that the source has now.
 func partsOf(c Copy, tasks []inventory.Task) []inventory.Part {
 	if len(tasks) == 0 {

@@ -130,7 +130,7 @@ func (m *machine) resolve(r ignore.Rule, given []string) ([]ignore.Rule, []Findi
 	var rules []ignore.Rule
 	kind := Replaced
 	for _, one := range direct {
-		if _, dir := m.holderOf(one); one.IsException && dir == "" { // no rename and no earlier release may lose its files
+		if _, dir := m.holderOf(one); one.IsException && dir == "" { // no rename may lose its files
 			rules = append(rules, m.selected(one)...)
 			kind = Widened
 			continue
@@ -233,7 +233,7 @@ func (m *machine) leadsElsewhere(r ignore.Rule) []Finding {
 	return []Finding{findingOf(LeadsElsewhere, r, []ignore.Rule{behind})}
 }
 
-// namesakes finds the shares to which release 1.2.0 would also have applied an exception.
+// namesakes finds the other shares with the name of holder, to which its exception does not apply.
 func (m *machine) namesakes(r ignore.Rule, holder subvolume) []Finding {
 	var others []string
 	for _, s := range m.subvolumes {

@@ -11,7 +11,7 @@ import (
 // refused until its upgrade.
 func upgraded(r Report) Report {
 	for i, t := range r.Tasks {
-		r.Tasks[i].Role = cmp.Or(t.Role, shares.ReleasedRole(t.Phase))
+		r.Tasks[i].Role = cmp.Or(t.Role, shares.RoleImpliedBy(t.Phase))
 	}
 	for i, c := range r.Copies {
 		if change := c.MassChange; len(c.Alarms) == 0 && change.Snapshot != "" {

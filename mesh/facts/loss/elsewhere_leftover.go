@@ -14,8 +14,7 @@ import (
 // ReplicaLivesOn reports whether the newest state of c is proven to continue in a copy of another subvolume.
 func (s Survey) ReplicaLivesOn(c inventory.Copy) bool {
 	return slices.ContainsFunc(s.successors(s.inv.Position(c)), func(next model.Position) bool {
-		// The failbacks of earlier releases gave up even the later work of the stand-in. Only a promotion shows that they took this.
-		return c.State == inventory.Promoted || !leavesWholly(next, c.Share)
+		return !mayHaveGivenUp(next, c)
 	})
 }
 

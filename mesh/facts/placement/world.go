@@ -165,7 +165,7 @@ const (
 	Offline            // Holder
 	NotGranted         // Holder grants no usable pool, or not Pool if that is set
 	ShareRefused       // the grant for Pool of Holder lists other shares
-	PartRefused        // Holder runs an older release, and its grant for Pool lists only the enclosing share
+	PartRefused        // the grant of Holder for Pool is for exact names, and lists only the enclosing share
 	NoRoom             // in Pool of Holder, or in its other pools
 	SamePool           // Pool is the only one that Holder offers, and has the share itself
 	KeysNotNamed       // the share has the keys, its policy does not name it, and Task copies it from before that rule

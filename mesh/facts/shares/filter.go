@@ -136,7 +136,7 @@ func (r patternReader) readStray(ctx context.Context, rule ignore.Rule, dir stri
 	return slices.DeleteFunc(r.guess(ctx, rule), func(guessed ignore.Rule) bool { return guessed == rule })
 }
 
-// guess reads a rule without a binding as release 1.2.0 does. An exception errs towards copying, because its share may have moved.
+// guess reads a rule without a binding by its paths alone. An exception errs towards copying, because its share may have moved.
 func (r patternReader) guess(ctx context.Context, rule ignore.Rule) (rules []ignore.Rule) {
 	if !path.IsAbs(rule.Glob) {
 		return []ignore.Rule{rule}

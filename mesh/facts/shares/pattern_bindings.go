@@ -16,7 +16,7 @@ import (
 const bindingsVersion = 1
 
 // Bindings records what the full paths in a list of ignore patterns meant when it was set. The patterns keep their paths,
-// which earlier releases and export use. A pattern without a binding means what it did in release 1.2.0.
+// which export uses.
 //
 // Runs go by the binding. Only a pattern without a living binding is read by guessing.
 type Bindings struct {

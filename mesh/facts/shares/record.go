@@ -40,7 +40,7 @@ func Of(tx *state.Tx, t state.Task) (state.Share, error) {
 
 // impliedBy returns the record for a task whose share has none yet.
 func impliedBy(t state.Task) state.Share {
-	s := state.Share{ID: Lineage(t), Subvolume: t.ShareUUID, Name: t.Share, Elsewhere: t.Elsewhere, Role: ReleasedRole(t.Phase)}
+	s := state.Share{ID: Lineage(t), Subvolume: t.ShareUUID, Name: t.Share, Elsewhere: t.Elsewhere, Role: RoleImpliedBy(t.Phase)}
 	if MayBeFrozen(s.Role) {
 		s.Handover.Root = t.ShareUUID
 	}

@@ -71,19 +71,8 @@ func MayBeFrozen(role state.Role) bool {
 // HasMoved reports whether a share has left for another appliance.
 func HasMoved(role state.Role) bool { return role == HandedOver || role == Superseded || role == Copy }
 
-// ReleasedPhase returns the phase of a task of a release that had only these two flags.
-func ReleasedPhase(enabled bool, handedOver time.Time) task.Phase {
-	switch {
-	case handedOver.IsZero():
-		return lifecycle.PhaseOf(state.Task{Enabled: enabled})
-	case enabled:
-		return task.HandingOver
-	}
-	return task.HandedOver
-}
-
-// ReleasedRole returns the role that the phase of a task implies for its share.
-func ReleasedRole(phase task.Phase) state.Role {
+// RoleImpliedBy returns the role that the phase of a task implies for its share.
+func RoleImpliedBy(phase task.Phase) state.Role {
 	switch phase {
 	case task.HandingOver:
 		return HandingOver

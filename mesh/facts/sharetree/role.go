@@ -72,7 +72,7 @@ func (s *Share) IsHandedTo(target certs.ID) bool {
 // Original returns the link with which the home of s sent it, if the share there could be the live one again.
 func (s *Share) Original() (Link, bool) {
 	for _, l := range s.tree.LinksBetween(s.Home, s.Appliance) {
-		isSame := l.ID == s.ID || l.ShareName == s.Name // the IDs differ if an earlier release made the failover
+		isSame := l.ID == s.ID || l.ShareName == s.Name // the IDs differ if the failover used a snapshot without provenance
 		if s.PromotedFrom != nil {
 			isSame = l.Route() == s.PromotedFrom.Route()
 		}

@@ -16,8 +16,8 @@
 // or behind might never receive it.
 //
 // A replica that continues another tool's copy begins with it. Before its first review, the guard commits a snapshot of the foreign
-// parent with an earlier commit time; see [receive.Target.AdoptParent]. Alarms, retention and restores then treat it like one from an
-// earlier release. The replica's snapshots name that parent in snapshot.json until a verification has recorded the same UUID, so
+// parent with an earlier commit time; see [receive.Target.AdoptParent]. Alarms, retention and restores then treat it like any other
+// without provenance. The replica's snapshots name that parent in snapshot.json until a verification has recorded the same UUID, so
 // neither a crash nor a clock can end the wait for that verification.
 package guard
 

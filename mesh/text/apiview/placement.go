@@ -73,7 +73,7 @@ func (svc *Service) Shortage(g placement.Goal) (trouble, hint string) {
 	case placement.ShareRefused:
 		return holder + " does not accept this share", allow + shell.Command(" --add-share %s", g.Share.Name)
 	case placement.PartRefused:
-		return "the grant on " + holder + " comes from an older release and does not include nested subvolumes; list each one",
+		return "the grant on " + holder + " is for exact names and does not include nested subvolumes; list each one",
 			allow + shell.Command(" --add-share %s", g.Share.Name)
 	case placement.NoRoom:
 		return holder + " has no room for ~" + quantity.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
