@@ -48,7 +48,7 @@ func TestPreviewIdle_FindsWritersInItsScope(t *testing.T) {
 	pooltest.Must(t, err)
 	for _, folder := range []string{"", "busy"} {
 		err := c.pool.PreviewIdle(t.Context(), share, folder)
-		if busy, ok := errors.AsType[*btrfs.InUseError](err); !ok || !strings.Contains(busy.By[0], "btrfs") {
+		if busy, ok := errors.AsType[*btrfs.InUseError](err); !ok || !strings.Contains(busy.By[0], "inplace") {
 			t.Errorf("PreviewIdle(%q) = %v, want an InUseError that names this process", folder, err)
 		}
 	}
