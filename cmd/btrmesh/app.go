@@ -19,21 +19,20 @@ func lineOf(c *cli.Context) []string {
 	return line
 }
 
-// newApp returns the command tree. It disables these defaults of urfave/cli v2: exiting the process, printing
+// newApp returns the parser of a command tree. It disables these defaults of urfave/cli v2: exiting the process, printing
 // help on errors, treating "help" and "h" as commands at every level, and splitting values at commas.
-func newApp() *cli.App {
+func newApp(root topic) *cli.App {
 	return &cli.App{
 		Flags:                     []cli.Flag{cli.HelpFlag},
 		Name:                      "btrmesh",
 		HelpName:                  "btrmesh",
 		Usage:                     appSummary,
-		Commands:                  commands(),
-		Action:                    needsCommand,
+		Commands:                  root.Subcommands,
+		Action:                    root.Action,
 		OnUsageError:              usage,
 		ExitErrHandler:            func(*cli.Context, error) {},
 		HideHelpCommand:           true,
 		HideVersion:               true,
-		EnableBashCompletion:      true,
 		DisableSliceFlagSeparator: true,
 		Compiled:                  time.Unix(0, 1), // keeps the library from calling stat on the binary
 	}
@@ -149,7 +148,6 @@ func (l leaf) command() *cli.Command {
 		HideHelpCommand: true,
 		Before:          l.checkArgs,
 		Action:          l.action,
-		BashComplete:    l.complete,
 	}
 }
 

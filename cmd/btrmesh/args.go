@@ -13,13 +13,10 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-// completionFlag is the last argument of a completion request from a shell.
-const completionFlag = "--generate-bash-completion"
-
 // reorder moves flags before arguments and puts the arguments after "--", because the library stops parsing
 // flags at the first argument. Global flags may appear anywhere. A flag without its value is a usage error.
 func reorder(app *cli.App, args []string) ([]string, error) {
-	if len(args) == 0 || args[len(args)-1] == completionFlag {
+	if len(args) == 0 {
 		return args, nil
 	}
 	at := &cli.Command{Subcommands: app.Commands}   // the deepest command so far

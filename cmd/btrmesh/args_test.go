@@ -24,7 +24,6 @@ func TestReorder_MovesFlagsFirst(t *testing.T) {
 		{"13 common flag with value before the group", "--socket s task list", "task list --socket s"},
 		{"14 unknown flag last", "task list --bogus", "task list --bogus"},
 		{"15 help last", "task show x --help", "task show --help"},
-		{"16 completion line", "task add --to --generate-bash-completion", "task add --to --generate-bash-completion"},
 		{"17 group alone", "task", "task"},
 		{"17 group with a common flag", "task --json", "task"},
 		{"18 argument like another group", "task show pool", "task show -- pool"},
@@ -36,7 +35,7 @@ func TestReorder_MovesFlagsFirst(t *testing.T) {
 		{"nothing", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := reorder(newApp(), append([]string{"btrmesh"}, strings.Fields(c.in)...))
+			got, err := reorder(newApp(rootTopic(commands())), append([]string{"btrmesh"}, strings.Fields(c.in)...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -55,7 +54,7 @@ func TestReorder_RejectsMissingValue(t *testing.T) {
 		"common flag before the group": "--socket --json task list",
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := reorder(newApp(), append([]string{"btrmesh"}, strings.Fields(line)...))
+			_, err := reorder(newApp(rootTopic(commands())), append([]string{"btrmesh"}, strings.Fields(line)...))
 			if err == nil || !strings.HasSuffix(err.Error(), "needs a value.") {
 				t.Errorf("error is %v", err)
 			}
@@ -77,7 +76,7 @@ func TestReorder_AcceptsAnyOrder(t *testing.T) {
 			line = append(line, flag...)
 		}
 		line = append(line, left...)
-		got, err := reorder(newApp(), line)
+		got, err := reorder(newApp(rootTopic(commands())), line)
 		if err != nil {
 			rt.Fatal(err)
 		}

@@ -22,7 +22,7 @@ type topic struct {
 }
 
 func rootTopic(tree []*cli.Command) topic {
-	return topic{Command: &cli.Command{Subcommands: tree, Usage: appSummary, Description: appDetails}}
+	return topic{Command: &cli.Command{Subcommands: tree, Usage: appSummary, Description: appDetails, Action: needsCommand}}
 }
 
 func (t topic) isGroup() bool    { return len(t.Subcommands) > 0 }
@@ -171,19 +171,17 @@ func wrap(text string, indent int) string {
 }
 
 func helpCommand() *cli.Command {
-	c := leaf{
+	return leaf{
 		name: "help", args: []string{"[COMMAND]", "[SUBCOMMAND]"}, local: true, run: runHelp,
 		flags: []cli.Flag{flagAll.define("list all commands and the global flags")},
 	}.command()
-	c.BashComplete = completeHelp
-	return c
 }
 
 func runHelp(s *session) error { return printHelp(s.out.w, s.args(), s.has(flagAll)) }
 
 // helpRequest reports whether a line returned by reorder asks for --help, and for which command.
 func helpRequest(args []string) (path []string, ok bool) {
-	if !slices.Contains(args, "--help") || slices.Contains(args, "--") || slices.Contains(args, completionFlag) {
+	if !slices.Contains(args, "--help") || slices.Contains(args, "--") {
 		return nil, false
 	}
 	words := args[1:]
@@ -202,14 +200,4 @@ func printHelp(w io.Writer, path []string, all bool) error {
 	}
 	_, err = io.WriteString(w, text)
 	return err
-}
-
-func completeHelp(c *cli.Context) {
-	t, err := rootTopic(commands()).find(c.Args().Slice())
-	if err != nil {
-		return
-	}
-	for _, sub := range t.Subcommands {
-		_, _ = fmt.Fprintln(c.App.Writer, sub.Name) // completion cannot report errors
-	}
 }

@@ -44,7 +44,7 @@ func TestHelp_ExamplesParse(t *testing.T) {
 
 // parseOnly validates a command line and returns the path of the command that it would run.
 func parseOnly(args []string) (path string, err error) {
-	app := newApp()
+	app := newApp(rootTopic(commands()))
 	for _, c := range rootTopic(app.Commands).descendants() {
 		c.Action = func(*cli.Context) error {
 			path = c.path

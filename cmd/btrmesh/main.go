@@ -59,7 +59,11 @@ func withSudo(args []string) string {
 
 // execute parses the line and runs its command.
 func execute(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	app := newApp()
+	ctx := context.WithValue(context.Background(), lineKey{}, args)
+	if last := len(args) - 1; last > 0 && args[last] == completionFlag {
+		return complete(ctx, stdout, args[:last])
+	}
+	app := newApp(rootTopic(commands()))
 	app.Reader, app.Writer, app.ErrWriter = stdin, stdout, stderr
 	ordered, err := reorder(app, args)
 	if err != nil {
@@ -68,7 +72,7 @@ func execute(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	if path, ok := helpRequest(ordered); ok {
 		return printHelp(stdout, path, slices.Contains(args, "--all"))
 	}
-	return app.RunContext(context.WithValue(context.Background(), lineKey{}, args), ordered)
+	return app.RunContext(ctx, ordered)
 }
 
 // exitError sets the exit code without printing an error. The command has already reported the problem.
