@@ -30,8 +30,9 @@ const (
 // maxSecretBytes limits the file that --file names.
 const maxSecretBytes = 4 << 10
 
-func alertCommand() *cli.Command {
+func alertCommand() command {
 	return group("alert",
+		commandDoc{group: groupSetUp, summary: "Set up, test or snooze alerts"},
 		leaf{
 			name: "add", args: []string{"KIND", "[DESTINATION]"}, dry: true, takesSecret: true, run: runAlertAdd,
 			flags: []cli.Flag{
@@ -41,20 +42,65 @@ func alertCommand() *cli.Command {
 				flagMailFrom.define("send mail as `ADDRESS` (default: the first recipient)"),
 				flagReportPeriod.define("also send a summary of all places; `PERIOD` is daily or weekly"),
 			},
+			help: commandDoc{
+				summary: "Add an alert channel",
+				details: "KIND is ntfy, mail, telegram, gotify, slack, discord, teams, webhook or heartbeat. For mail, DESTINATION lists the " +
+					"recipients, separated by commas. Otherwise it is a URL, such as https://ntfy.sh/TOPIC, https://HOST/message?token=TOKEN " +
+					"for Gotify, or https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT.\n\n" +
+					"Leave out the URL to keep it out of the shell history. It is then read from --file or stdin, like the password " +
+					"of a mail server's user. Neither is shown again. A command channel can be set only in the configuration file.",
+				examples: []string{
+					"sudo btrmesh alert add ntfy",
+					"sudo btrmesh alert add slack --file slack-url.txt",
+					"sudo btrmesh alert add mail me@example.org --server smtp://me@mail.example.org:587",
+				},
+			},
 		},
-		leaf{name: "list", run: runAlertList},
-		leaf{name: "remove", args: []string{"NAME"}, dry: true, run: runAlertRemove},
+		leaf{
+			name: "list", run: runAlertList,
+			help: commandDoc{
+				summary:  "List alert channels and snoozes",
+				examples: []string{"btrmesh alert list"},
+			},
+		},
+		leaf{
+			name: "remove", args: []string{"NAME"}, dry: true, run: runAlertRemove,
+			help: commandDoc{
+				summary:  "Remove an alert channel",
+				details:  "A channel from the configuration file must be deleted there.",
+				examples: []string{"sudo btrmesh alert remove ntfy-1"},
+			},
+		},
 		leaf{
 			name: "snooze", args: []string{"DURATION"}, dry: true, slow: true, run: runAlertSnooze,
 			flags: []cli.Flag{
 				flagAlertAppliance.define("only the alerts about `APPLIANCE`"),
 				flagAlertShare.define("only the alerts about `SHARE`"),
 			},
+			help: commandDoc{
+				summary: "Silence alerts for a while",
+				details: "The status does not change, and problems that still last are sent when the snooze ends. " +
+					"The DURATION off ends the snooze that the flags select, or else all snoozes.",
+				examples: []string{"sudo btrmesh alert snooze 14d --appliance nas-b", "sudo btrmesh alert snooze off"},
+			},
 		},
-		leaf{name: "report", args: []string{"NAME", "PERIOD"}, dry: true, run: runAlertReport},
+		leaf{
+			name: "report", args: []string{"NAME", "PERIOD"}, dry: true, run: runAlertReport,
+			help: commandDoc{
+				summary: "Send a daily or weekly summary to a channel",
+				details: "PERIOD is daily, weekly or off. A report lists the open problems and each place's copies, free space and last check. " +
+					"It is sent also when all is well.",
+				examples: []string{"sudo btrmesh alert report ntfy-1 weekly"},
+			},
+		},
 		leaf{
 			name: "test", slow: true, run: runAlertTest,
 			flags: []cli.Flag{flagReportNow.define("send a report instead, to the channels that get reports")},
+			help: commandDoc{
+				summary:  "Send a test alert through each configured channel",
+				details:  "Also requests the heartbeat. Fails if any channel fails or none is configured.",
+				examples: []string{"sudo btrmesh alert test", "sudo btrmesh alert test --report"},
+			},
 		})
 }
 

@@ -39,8 +39,8 @@ func newApp(root topic) *cli.App {
 }
 
 // commands returns the top-level commands in the order that the help lists them.
-func commands() []*cli.Command {
-	tree := []*cli.Command{
+func commands() []command {
+	return []command{
 		pairCommand(),
 		protectCommand(),
 		vaultCommand(),
@@ -62,7 +62,7 @@ func commands() []*cli.Command {
 		daemonCommand(),
 		initCommand(),
 		demoCommand(),
-		group("cluster", statusCommand()),
+		clusterCommand(),
 		pingCommand(),
 		gatewayCommand(),
 		guestCommand(),
@@ -89,26 +89,41 @@ func commands() []*cli.Command {
 		versionCommand(),
 		helpCommand(),
 	}
-	attachHelp(rootTopic(tree))
-	return tree
 }
 
-// group returns a command that only has subcommands.
-func group(name string, leaves ...leaf) *cli.Command {
-	var children []*cli.Command
-	for _, l := range leaves {
-		children = append(children, l.command())
+// command is a node of the command tree: the parser's command, with its help.
+type command struct {
+	*cli.Command
+	doc      commandDoc
+	children []command // those of Subcommands
+}
+
+// parentOf returns a command that only has subcommands.
+func parentOf(name string, help commandDoc, children []command) command {
+	var subcommands []*cli.Command
+	for _, child := range children {
+		subcommands = append(subcommands, child.Command)
 	}
-	return &cli.Command{
+	return command{doc: help, children: children, Command: &cli.Command{
 		Name:            name,
-		Subcommands:     children,
+		Usage:           help.summary,
+		Subcommands:     subcommands,
 		Action:          needsCommand,
 		OnUsageError:    usage,
 		HideHelpCommand: true,
-	}
+	}}
 }
 
-// leaf describes a runnable command. Its help text is in commandDocs.
+// group is parentOf for runnable commands.
+func group(name string, help commandDoc, leaves ...leaf) command {
+	var children []command
+	for _, l := range leaves {
+		children = append(children, l.command())
+	}
+	return parentOf(name, help, children)
+}
+
+// leaf describes a runnable command.
 type leaf struct {
 	name  string
 	args  []string // argument names; optional ones are in brackets; the last may end in "..."
@@ -121,12 +136,13 @@ type leaf struct {
 	from  bool                     // it has fromFlags, with which it reads a vault or a disk itself
 	check func(*cli.Context) error // validates combinations of flags; may be nil
 	run   func(*session) error
+	help  commandDoc
 
 	takesSecret bool // errors must not quote its arguments
 }
 
-// command converts l to a cli.Command and adds the global flags.
-func (l leaf) command() *cli.Command {
+// command converts l to a node of the tree, and adds the global flags.
+func (l leaf) command() command {
 	flags := l.flags
 	if l.from {
 		flags = append(flags, fromFlags()...)
@@ -138,8 +154,9 @@ func (l leaf) command() *cli.Command {
 	if l.name == "list" {
 		aliases = []string{"ls"}
 	}
-	return &cli.Command{
+	return command{doc: l.help, Command: &cli.Command{
 		Name:            l.name,
+		Usage:           l.help.summary,
 		Aliases:         aliases,
 		UsageText:       strings.Join(slices.Concat(l.args, l.markRequired()), " "),
 		ArgsUsage:       strings.Join(l.args, " "),
@@ -148,7 +165,7 @@ func (l leaf) command() *cli.Command {
 		HideHelpCommand: true,
 		Before:          l.checkArgs,
 		Action:          l.action,
-	}
+	}}
 }
 
 // markRequired marks the required flags in their help and returns their syntax, such as "--pool POOL".

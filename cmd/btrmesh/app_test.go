@@ -100,7 +100,7 @@ func wantPart(t *testing.T, name, text, part string) {
 
 //test:full
 func TestCommands_RejectInvalidUsage(t *testing.T) {
-	walk(t, nil, newApp(rootTopic(commands())).Commands)
+	walk(t, nil, newApp(rootTopic()).Commands)
 }
 
 // walk tries each command with an unknown child, an unknown flag, and help.

@@ -15,27 +15,60 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-func applianceCommand() *cli.Command {
+func applianceCommand() command {
 	one := []string{"APPLIANCE"}
 	return group("appliance",
+		commandDoc{summary: "Manage the members of the mesh"},
 		leaf{
 			name:  "list",
 			flags: []cli.Flag{flagAll.define("include removed appliances")},
 			run:   runApplianceList,
+			help: commandDoc{
+				summary:  "List appliances",
+				examples: []string{"btrmesh appliance list --all"},
+			},
 		},
-		leaf{name: "show", args: one, run: runApplianceShow},
-		leaf{name: "rename", args: []string{"NEW"}, dry: true, run: runApplianceRename},
+		leaf{
+			name: "show", args: one, run: runApplianceShow,
+			help: commandDoc{
+				summary:  "Show the details of an appliance",
+				examples: []string{"btrmesh appliance show nas-b"},
+			},
+		},
+		leaf{
+			name: "rename", args: []string{"NEW"}, dry: true, run: runApplianceRename,
+			help: commandDoc{
+				summary:  "Rename this appliance",
+				details:  "Tasks and replicas keep their names.",
+				examples: []string{"sudo btrmesh appliance rename nas-office"},
+			},
+		},
 		leaf{
 			name: "address", dry: true,
 			args: []string{"APPLIANCE", "add|remove", "ADDRESS"}, run: runApplianceAddress,
+			help: commandDoc{
+				summary:  "Add or remove an address of an appliance",
+				details:  "ADDRESS is HOST or HOST:PORT. Only this appliance uses it.",
+				examples: []string{"sudo btrmesh appliance address nas-b add nas-b.example.org:7945"},
+			},
 		},
 		leaf{
 			name: "lanes", dry: true,
 			args: []string{"APPLIANCE", "quic|tcp|auto"}, run: runApplianceLanes,
+			help: commandDoc{
+				summary:  "Choose the transport for data sent to an appliance",
+				details:  "Lanes are the connections that carry data. With auto, btrmesh uses QUIC unless TCP is faster.",
+				examples: []string{"sudo btrmesh appliance lanes nas-b tcp"},
+			},
 		},
 		leaf{
 			name: "limit", dry: true,
 			args: []string{"APPLIANCE", "RATE|off"}, run: runApplianceLimit,
+			help: commandDoc{
+				summary:  "Limit the total bandwidth to an appliance",
+				details:  "RATE is in bytes per second and is shared by all runs.",
+				examples: []string{"sudo btrmesh appliance limit nas-b 5M"},
+			},
 		},
 		leaf{
 			name: "remove", args: one, dry: true, run: runApplianceRemove,
@@ -44,21 +77,64 @@ func applianceCommand() *cli.Command {
 				flagForget.define("also take it out of the policies here, archive its tasks, and stop reporting its shares as lost"),
 				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
+			help: commandDoc{
+				summary: "Permanently remove an appliance from the mesh",
+				details: "Its replicas are kept. To rejoin, it needs a new identity and a new invite. " +
+					"With --forget, which also accepts a former member, nothing on this appliance waits for it any more.",
+				examples: []string{
+					"sudo btrmesh appliance remove nas-c --dry-run",
+					"sudo btrmesh appliance remove nas-c --lost",
+				},
+			},
 		},
 		leaf{
 			name: "replace", args: []string{"OLD", "[NEW]"}, dry: true, slow: true, run: runApplianceReplace,
 			flags: []cli.Flag{flagNoWait.define("without NEW, exit after printing the invite")},
+			help: commandDoc{
+				summary: "Let a successor take the place of a lost or reinstalled appliance",
+				details: "Run it on each appliance that exchanged copies with OLD. It removes OLD from the mesh. The successor gets its " +
+					"replicas, and the tasks that sent to OLD send to the successor. Without NEW, it prints " +
+					"an invite and waits for the successor, which may have the old name.",
+				examples: []string{"sudo btrmesh appliance replace nas-a nas-c"},
+			},
 		},
-		leaf{name: "site", args: []string{"[NAME|off]"}, run: runApplianceSite},
+		leaf{
+			name: "site", args: []string{"[NAME|off]"}, run: runApplianceSite,
+			help: commandDoc{
+				summary:  "Show or name the location of this appliance",
+				details:  "Policies prefer targets at other sites.",
+				examples: []string{"sudo btrmesh appliance site office"},
+			},
+		},
 		leaf{
 			name: "drain", args: one, dry: true, long: true, run: runApplianceDrain,
 			flags: []cli.Flag{flagTo.define("move the copies to the appliance `NAME`"), flagUndo.define("allow copies on it again")},
+			help: commandDoc{
+				summary: "Move the copies of local shares away from an appliance",
+				details: "Replacement copies are made first. Nothing is deleted. --to also trusts the successor, and puts it into the " +
+					"policies that name the drained appliance. --undo reverts neither.",
+				examples: []string{"sudo btrmesh appliance drain nas-b", "sudo btrmesh appliance drain nas-b --to nas-c"},
+			},
 		},
 		leaf{
 			name: "trust", args: one, dry: true, long: true, run: runApplianceTrust,
 			flags: []cli.Flag{flagUndo.define("withdraw the trust, and stop the tasks that policies chose for it")},
+			help: commandDoc{
+				summary: "Let policies put copies of local shares on an appliance",
+				details: "Its administrator can read those copies. An appliance is already trusted if this one paired with it, if a task or " +
+					"policy names it, or if it had granted a pool when a policy with --copies was added or edited.",
+				examples: []string{"sudo btrmesh appliance trust nas-c", "sudo btrmesh appliance trust nas-c --undo"},
+			},
 		},
-		leaf{name: "keep", args: one, dry: true, run: runApplianceKeep})
+		leaf{
+			name: "keep", args: one, dry: true, run: runApplianceKeep,
+			help: commandDoc{
+				summary: "Keep trusting an appliance that other members remove",
+				details: "This affects only this appliance. If a cloned machine uses the key of this appliance, give the " +
+					"name of this appliance to mark it as the original.",
+				examples: []string{"sudo btrmesh appliance keep nas-c"},
+			},
+		})
 }
 
 func runApplianceList(s *session) error {

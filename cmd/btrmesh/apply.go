@@ -5,8 +5,6 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
@@ -16,21 +14,34 @@ import (
 // maxManifest limits the size of a file to apply, in bytes.
 const maxManifest = 512 << 10
 
-func exportCommand() *cli.Command {
-	return leaf{name: "export", run: func(s *session) error {
-		a, err := call(s, control.RouteExport, control.None{})
-		switch {
-		case err != nil:
-			return err
-		case s.json:
-			return s.raw(a.Raw)
-		}
-		return s.print(a.Value)
-	}}.command()
+func exportCommand() command {
+	return leaf{
+		name: "export", run: func(s *session) error {
+			a, err := call(s, control.RouteExport, control.None{})
+			switch {
+			case err != nil:
+				return err
+			case s.json:
+				return s.raw(a.Raw)
+			}
+			return s.print(a.Value)
+		},
+		help: commandDoc{
+			summary:  "Print the policies, tasks, grants and trusted holders as TOML",
+			examples: []string{"btrmesh export"},
+		},
+	}.command()
 }
 
-func applyCommand() *cli.Command {
-	return leaf{name: "apply", args: []string{"FILE"}, dry: true, long: true, run: runApply}.command()
+func applyCommand() command {
+	return leaf{
+		name: "apply", args: []string{"FILE"}, dry: true, long: true, run: runApply,
+		help: commandDoc{
+			summary:  "Add or change policies, tasks, grants and trust from a TOML file",
+			details:  "FILE has the format of btrmesh export, or is - for stdin. It never asks, so use --dry-run to see what shorter rules delete.",
+			examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
+		},
+	}.command()
 }
 
 func runApply(s *session) error {

@@ -102,7 +102,7 @@ func needsCommand(c *cli.Context) error {
 		e.Facts = each(c.Command.Subcommands,
 			func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) })
 		if commandPath(c) == "" {
-			e.Facts = rootTopic(c.Command.Subcommands).groupLines()
+			e.Facts = rootTopic().groupLines()
 		}
 		return e.Hint(hint)
 	}

@@ -35,7 +35,7 @@ func TestReorder_MovesFlagsFirst(t *testing.T) {
 		{"nothing", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := reorder(newApp(rootTopic(commands())), append([]string{"btrmesh"}, strings.Fields(c.in)...))
+			got, err := reorder(newApp(rootTopic()), append([]string{"btrmesh"}, strings.Fields(c.in)...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -54,7 +54,7 @@ func TestReorder_RejectsMissingValue(t *testing.T) {
 		"common flag before the group": "--socket --json task list",
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := reorder(newApp(rootTopic(commands())), append([]string{"btrmesh"}, strings.Fields(line)...))
+			_, err := reorder(newApp(rootTopic()), append([]string{"btrmesh"}, strings.Fields(line)...))
 			if err == nil || !strings.HasSuffix(err.Error(), "needs a value.") {
 				t.Errorf("error is %v", err)
 			}
@@ -76,7 +76,7 @@ func TestReorder_AcceptsAnyOrder(t *testing.T) {
 			line = append(line, flag...)
 		}
 		line = append(line, left...)
-		got, err := reorder(newApp(rootTopic(commands())), line)
+		got, err := reorder(newApp(rootTopic()), line)
 		if err != nil {
 			rt.Fatal(err)
 		}

@@ -28,7 +28,7 @@ func complete(ctx context.Context, w io.Writer, line []string) error {
 	}
 	line = slices.DeleteFunc(slices.Clone(line), func(word string) bool { return word == "-h" || word == "--help" })
 
-	root := rootTopic(commands())
+	root := rootTopic()
 	for _, t := range append(root.descendants(), root) {
 		t.Before = nil
 		t.Action = func(c *cli.Context) error {
@@ -60,7 +60,7 @@ func (t topic) candidates(c *cli.Context, flag string) []string {
 	case t.isGroup():
 		words = t.childNames(c.Args().Slice())
 	case t.path == "help":
-		words = rootTopic(commands()).childNames(c.Args().Slice())
+		words = rootTopic().childNames(c.Args().Slice())
 	default:
 		syntax := leaf{args: strings.Fields(t.ArgsUsage)}
 		if c.NArg() < len(syntax.args) || syntax.isVariadic() {

@@ -14,7 +14,7 @@ func TestComplete_NeverReachesAnAction(t *testing.T) {
 	t.Setenv("BTRMESH_SOCKET", filepath.Join(dir, "no.sock"))
 	// An action prints more than single words, or fails for lack of a daemon or of arguments.
 	endings := [][]string{nil, {"--"}, {"x", "--"}, {"--", "x"}, {"--yes", "--", "x", "--"}, {"--help", "--"}}
-	for _, command := range rootTopic(commands()).descendants() {
+	for _, command := range rootTopic().descendants() {
 		for _, ending := range endings {
 			line := slices.Concat([]string{"btrmesh"}, strings.Fields(command.path), ending, []string{completionFlag})
 			var out, errOut strings.Builder

@@ -24,7 +24,7 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-func daemonCommand() *cli.Command {
+func daemonCommand() command {
 	return leaf{
 		name: "daemon", local: true, run: runDaemon,
 		flags: append(nodeFlags(),
@@ -32,6 +32,12 @@ func daemonCommand() *cli.Command {
 			flagPools.define("use the pool `NAME=PATH`; may be repeated (default: all labelled btrfs mounts)"),
 			withEnv("BTRMESH_DISCOVER", flagDiscover.define("announce this appliance on the local network, `on|off` (default: on)")),
 			flagCheck.define("validate the configuration and exit")),
+		help: commandDoc{
+			summary: "Run the btrmesh daemon",
+			details: "The systemd service normally runs this command. SIGHUP reloads the configuration file and applies " +
+				"its log level and alerts. SIGUSR1 writes the status to the log.",
+			examples: []string{"sudo btrmesh daemon --check", "sudo btrmesh daemon --name nas-a --pool tank=/mnt/tank"},
+		},
 	}.command()
 }
 

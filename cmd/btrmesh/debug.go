@@ -14,8 +14,9 @@ import (
 	"btrmesh/internal/quantity"
 )
 
-func debugCommand() *cli.Command {
+func debugCommand() command {
 	return group("debug",
+		commandDoc{summary: "Collect diagnostics, or send and receive without the daemon"},
 		debugSendCommand(),
 		debugReceiveCommand(),
 		leaf{
@@ -23,6 +24,11 @@ func debugCommand() *cli.Command {
 			flags: []cli.Flag{
 				flagOutput.define("`FILE` to write (default: btrmesh-DATE.tar.gz)", "o"),
 				nodeFlags()[0],
+			},
+			help: commandDoc{
+				summary:  "Collect diagnostics for a bug report",
+				details:  "The archive omits secrets but contains the names of shares and appliances.",
+				examples: []string{"sudo btrmesh debug bundle -o report.tar.gz"},
 			},
 		})
 }

@@ -23,6 +23,10 @@ func debugReceiveCommand() leaf {
 		name: "receive",
 		args: []string{"DIR"}, local: true, run: runDebugReceive,
 		flags: []cli.Flag{flagFile.define("read from `FILE` instead of stdin", "f")},
+		help: commandDoc{
+			summary:  "Create read-only snapshots from a stream, like btrfs receive",
+			examples: []string{"sudo btrmesh debug receive /mnt/backup -f tuesday.stream"},
+		},
 	}
 }
 

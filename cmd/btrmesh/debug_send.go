@@ -28,6 +28,10 @@ func debugSendCommand() leaf {
 			flagCompressedData.define("send compressed extents without decompressing them"),
 			flagFile.define("write to the new file `FILE`, which is removed on failure", "f"),
 		},
+		help: commandDoc{
+			summary:  "Write the stream of a read-only snapshot, like btrfs send",
+			examples: []string{"sudo btrmesh debug send /mnt/tank/tuesday -p /mnt/tank/monday -f tuesday.stream"},
+		},
 	}
 }
 

@@ -9,13 +9,17 @@ import (
 	"btrmesh/cmd/btrmesh/demo"
 )
 
-func demoCommand() *cli.Command {
+func demoCommand() command {
 	return leaf{
 		name: "demo", run: runDemo,
 		flags: []cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: "fill the share with a copy of `DIR` (default: up to 256 MiB of /usr/share)"},
 			&cli.BoolFlag{Name: "once", Usage: "exit after the last step instead of waiting for Ctrl-C"},
 			&cli.StringFlag{Name: "keep", Usage: "keep the images and logs in `DIR`, which must be new or empty"},
+		},
+		help: commandDoc{
+			summary:  "Run a demo with three daemons on temporary btrfs images",
+			examples: []string{"sudo btrmesh demo", "sudo btrmesh demo --once --from /usr/share/doc"},
 		},
 	}.command()
 }

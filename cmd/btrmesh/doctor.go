@@ -18,10 +18,17 @@ import (
 
 const defaultPings = 5
 
-func doctorCommand() *cli.Command {
+func doctorCommand() command {
 	return leaf{
 		name: "doctor", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor,
 		flags: []cli.Flag{flagOnly.define("run only these comma-separated `CHECKS`")},
+		help: commandDoc{
+			group:   groupEveryDay,
+			summary: "Diagnose problems and suggest fixes",
+			details: "With APPLIANCE, that appliance also runs checks from its side. The exit code is 12 if a check " +
+				"fails.",
+			examples: []string{"btrmesh doctor", "btrmesh doctor nas-b --only reach,clock"},
+		},
 	}.command()
 }
 
@@ -49,12 +56,16 @@ func runDoctor(s *session) error {
 	return err
 }
 
-func pingCommand() *cli.Command {
+func pingCommand() command {
 	return leaf{
 		name: "ping", args: []string{"APPLIANCE"}, run: runPing,
 		flags: []cli.Flag{
 			flagCount.define("send `N` pings (default: 5)", "c"),
 			flagData.define("measure QUIC and TCP throughput for 2 seconds each"),
+		},
+		help: commandDoc{
+			summary:  "Measure latency or throughput to an appliance",
+			examples: []string{"btrmesh ping nas-b", "sudo btrmesh ping nas-b --data"},
 		},
 	}.command()
 }

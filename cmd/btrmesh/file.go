@@ -21,14 +21,56 @@ func fileTimeFlag() cli.Flag {
 	return flagAt.define("use the newest snapshot not after `TIME` (default: the newest that has the path)")
 }
 
-func fileCommand() *cli.Command {
+func fileCommand() command {
 	return group("file",
-		leaf{name: "versions", args: []string{"PATH"}, long: true, run: runFileVersions, from: true},
-		leaf{name: "ls", args: []string{"[DIR]"}, long: true, from: true, check: checkFileList, run: runFileList, flags: []cli.Flag{
-			fileTimeFlag(), flagDeleted.define("list the entries that no longer exist"),
-		}},
-		leaf{name: "find", args: []string{"[SHARE]", "WORD..."}, long: true, run: runFileFind, from: true},
-		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true, run: runFileRestore, flags: fileRestoreFlags()},
+		commandDoc{
+			summary: "Find and restore files from snapshots",
+			details: "On the source, these commands search the local snapshots and every target. " + pathSyntax,
+		},
+		leaf{
+			name: "versions", args: []string{"PATH"}, long: true, run: runFileVersions, from: true,
+			help: commandDoc{
+				summary:  "List the versions of a file, even a deleted one",
+				details:  "Each version appears once, with the newest snapshot that has it. " + pathSyntax,
+				examples: []string{"sudo btrmesh file versions /tank/photos/beach.jpg"},
+			},
+		},
+		leaf{
+			name: "ls", args: []string{"[DIR]"}, long: true, from: true, check: checkFileList, run: runFileList, flags: []cli.Flag{
+				fileTimeFlag(), flagDeleted.define("list the entries that no longer exist"),
+			},
+			help: commandDoc{
+				summary: "List a directory as it was, or its deleted entries",
+				details: "Without DIR, --deleted lists the deletions of the last 30 days in all shares. " + pathSyntax + " " + timeSyntax,
+				examples: []string{
+					"sudo btrmesh file ls photos/2026 --at yesterday", "sudo btrmesh file ls photos --deleted", "sudo btrmesh file ls --deleted",
+					"sudo btrmesh file ls photos --from /mnt/usb/vault",
+				},
+			},
+		},
+		leaf{
+			name: "find", args: []string{"[SHARE]", "WORD..."}, long: true, run: runFileFind, from: true,
+			help: commandDoc{
+				summary: "Search all shares and snapshots for a name",
+				details: "Each WORD is part of a name or a quoted shell pattern; order and case are ignored. One must match the file's name, " +
+					"and the others may match its folders. If the first of two arguments is a share or SHARE/DIR, only that is searched, " +
+					"for the second as a whole.",
+				examples: []string{"sudo btrmesh file find tax 2025", "sudo btrmesh file find photos beach"},
+			},
+		},
+		leaf{
+			name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true, run: runFileRestore, flags: fileRestoreFlags(),
+			help: commandDoc{
+				summary: "Restore a file or directory", prefer: "restore",
+				details: "Nothing changes at the destination until all data has arrived. Overwriting a directory keeps " +
+					"the files that the snapshot does not have. " + pathSyntax + " " + timeSyntax,
+				examples: []string{
+					"sudo btrmesh file restore /tank/photos/beach.jpg",
+					"sudo btrmesh file restore photos/2026 --at 2026-12-22 --to /tank/photos/2026-old",
+					"sudo btrmesh file restore photos/beach.jpg --from-disk /mnt/backup --to /root/",
+				},
+			},
+		},
 		fileTestLeaf())
 }
 

@@ -22,7 +22,7 @@ import (
 )
 
 // restoreCommand is file restore with safer defaults.
-func restoreCommand() *cli.Command {
+func restoreCommand() command {
 	return leaf{
 		name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true,
 		flags: append(fileRestoreFlags(),
@@ -33,6 +33,20 @@ func restoreCommand() *cli.Command {
 				return err
 			}
 			return s.restorePath(fileapi.RestoreFile{Missing: true, Undoable: true, Since: s.text(flagSinceTime), SkipMoved: s.has(flagSkipMoved)})
+		},
+		help: commandDoc{
+			group:   groupGetBack,
+			summary: "Bring back a file, or the missing files of a folder",
+			details: "In a folder or share that exists, it restores only the missing files, each in its newest version " +
+				"unless you give --at. It leaves out states that a rollback rejected, and outdated database journals. " +
+				"With --since, earlier deletions stay deleted. It saves the present state first and prints how to undo. " +
+				"To return a whole folder or share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
+			examples: []string{
+				"sudo btrmesh restore /tank/photos --since yesterday --skip-moved",
+				"sudo btrmesh restore /tank/photos/2026",
+				"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
+				"sudo btrmesh restore photos --from /mnt/usb/vault --to rescued",
+			},
 		},
 	}.command()
 }

@@ -11,9 +11,17 @@ import (
 )
 
 func fileTestLeaf() leaf {
-	return leaf{name: "test", args: []string{"[PATH]"}, slow: true, dry: true, run: runFileTest, flags: []cli.Flag{
-		flagTo.define("restore into the directory `DIR` (default: beside the original)"),
-	}}
+	return leaf{
+		name: "test", args: []string{"[PATH]"}, slow: true, dry: true, run: runFileTest, flags: []cli.Flag{
+			flagTo.define("restore into the directory `DIR` (default: beside the original)"),
+		},
+		help: commandDoc{
+			summary: "Restore one file from a copy and compare it with the original",
+			details: "The file has up to 64 MiB and gets a new name, such as beach.restore-test.jpg. Nothing is overwritten. " +
+				"PATH is a share, directory or file of this appliance; by default, btrmesh chooses one.",
+			examples: []string{"sudo btrmesh file test", "sudo btrmesh file test photos --to /tank"},
+		},
+	}
 }
 
 func runFileTest(s *session) error {

@@ -12,24 +12,69 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-func gatewayCommand() *cli.Command {
+func gatewayCommand() command {
 	return group("gateway",
-		leaf{name: "status", run: runGatewayStatus},
+		commandDoc{
+			summary: "Connect appliances that are behind NAT",
+			details: "A gateway is any btrmesh daemon that both appliances can reach. It needs no btrfs, and cannot read what it carries. " +
+				"The appliances connect directly whenever their routers allow it.",
+		},
+		leaf{
+			name: "status", run: runGatewayStatus,
+			help: commandDoc{
+				summary:  "Show the clients of this gateway, and the gateways in use",
+				examples: []string{"btrmesh gateway status"},
+			},
+		},
 		leaf{
 			name: "on", dry: true, run: runGatewayOn,
 			flags: []cli.Flag{flagBandwidth.define("carry at most `RATE` in total (10M, 50Mbit, off)")},
+			help: commandDoc{
+				summary:  "Make this daemon a gateway",
+				details:  "It uses the daemon's port, over TCP and UDP. Members of its mesh use it automatically. Repeat the command to change the limit.",
+				examples: []string{"sudo btrmesh gateway on --bwlimit 10M"},
+			},
 		},
-		leaf{name: "off", dry: true, run: runGatewayOff},
+		leaf{
+			name: "off", dry: true, run: runGatewayOff,
+			help: commandDoc{
+				summary:  "Stop being a gateway",
+				examples: []string{"sudo btrmesh gateway off"},
+			},
+		},
 		leaf{
 			name: "invite", args: []string{"[NAME]"}, dry: true, run: runGatewayInvite,
 			flags: []cli.Flag{flagTTL.define("expire the code after `DURATION` (default: 7d)")},
+			help: commandDoc{
+				summary:  "Print a code that lets an appliance outside the mesh use this gateway",
+				details:  "Each code works for one appliance. NAME is only a label for this gateway's list.",
+				examples: []string{"sudo btrmesh gateway invite nas-a"},
+			},
 		},
-		leaf{name: "revoke", args: []string{"NAME"}, dry: true, run: runGatewayRevoke},
+		leaf{
+			name: "revoke", args: []string{"NAME"}, dry: true, run: runGatewayRevoke,
+			help: commandDoc{
+				summary:  "End the admission of an invited appliance",
+				details:  "Nobody can reach it through this gateway any more. It can still call an admitted appliance that accepts it.",
+				examples: []string{"sudo btrmesh gateway revoke nas-a"},
+			},
+		},
 		leaf{
 			name: "use", args: []string{"CODE"}, dry: true, slow: true, takesSecret: true, run: runGatewayUse, needs: []namedFlag{flagAt},
 			flags: []cli.Flag{flagAt.define("`HOST[:PORT]` of the gateway")},
+			help: commandDoc{
+				summary:  "Register this appliance with a gateway outside its mesh",
+				details:  "The gateway sees keys, addresses and byte counts. It does not become a member.",
+				examples: []string{"sudo btrmesh gateway use CODE --at gateway.example.org"},
+			},
 		},
-		leaf{name: "leave", args: []string{"HOST"}, dry: true, run: runGatewayLeave})
+		leaf{
+			name: "leave", args: []string{"HOST"}, dry: true, run: runGatewayLeave,
+			help: commandDoc{
+				summary:  "Stop using a gateway outside the mesh",
+				examples: []string{"sudo btrmesh gateway leave gateway.example.org"},
+			},
+		})
 }
 
 func runGatewayStatus(s *session) error {

@@ -17,13 +17,19 @@ const (
 	flagRoutine   boolFlag = "routine"
 )
 
-func acknowledgeCommand() *cli.Command {
+func acknowledgeCommand() command {
 	return leaf{
 		name: "acknowledge", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runAcknowledge,
 		flags: []cli.Flag{
 			flagFrom.define("only the shares of the appliance `NAME`"),
 			flagNewerWork.define("end the alarms about work that a restore left out instead; retention may then delete it"),
 			flagRoutine.define("such changes are normal for SHARE: raise no alarm for up to twice as many files, unless they become unreadable"),
+		},
+		help: commandDoc{
+			summary: "End the mass-change alarms of this appliance, for all shares of an incident",
+			details: "On a target, it also ends the source's alarm. A source cannot end the alarms of its targets. " +
+				"The snapshots from before the changes stay pinned for at least a week.",
+			examples: []string{"sudo btrmesh acknowledge --from nas-a", "sudo btrmesh acknowledge scans --routine"},
 		},
 	}.command()
 }

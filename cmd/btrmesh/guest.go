@@ -27,14 +27,40 @@ func vaultHostCommand() leaf {
 		flags: append(termsFlags(" (default: 30d)"),
 			flagName.define("list the guest as `NAME` (default: the last part of DIRECTORY)"),
 			flagTTL.define("expire the code after `DURATION` (default: 7d)")),
+		help: commandDoc{
+			summary: "Let a friend keep a vault on this appliance",
+			details: "It prints a code for the friend, who does not become a member and reaches nothing else. You see only sizes and times. " +
+				"Deleted files are kept for --min-keep and count against the quota, so an attacker on the friend's side cannot destroy the vault.",
+			examples: []string{"sudo btrmesh vault host /tank/guests/nas-a --quota 2T --min-keep 30d"},
+		},
 	}
 }
 
-func guestCommand() *cli.Command {
+func guestCommand() command {
 	return group("guest",
-		leaf{name: "list", slow: true, run: runGuestList},
-		leaf{name: "limit", args: []string{"NAME"}, dry: true, slow: true, run: runGuestLimit, flags: termsFlags("")},
-		leaf{name: "end", args: []string{"NAME"}, dry: true, slow: true, run: runGuestEnd})
+		commandDoc{summary: "Manage the friends who keep a vault on this appliance"},
+		leaf{
+			name: "list", slow: true, run: runGuestList,
+			help: commandDoc{
+				summary:  "List the guests and their usage",
+				examples: []string{"btrmesh guest list"},
+			},
+		},
+		leaf{
+			name: "limit", args: []string{"NAME"}, dry: true, slow: true, run: runGuestLimit, flags: termsFlags(""),
+			help: commandDoc{
+				summary:  "Change the quota of a guest, or how long its deleted files are kept",
+				examples: []string{"sudo btrmesh guest limit nas-a --quota 3T"},
+			},
+		},
+		leaf{
+			name: "end", args: []string{"NAME"}, dry: true, slow: true, run: runGuestEnd,
+			help: commandDoc{
+				summary:  "End the access of a guest",
+				details:  "Its files stay until you delete the directory. To let it back in, host that directory again.",
+				examples: []string{"sudo btrmesh guest end nas-a --dry-run"},
+			},
+		})
 }
 
 // optional returns the value of a flag, or nil if it was not given.

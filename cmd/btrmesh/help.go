@@ -17,25 +17,26 @@ const helpWidth = 80
 
 // topic is a command together with its position in the command tree.
 type topic struct {
-	*cli.Command
+	command
 	path string // such as "task add"; empty for the root
 }
 
-func rootTopic(tree []*cli.Command) topic {
-	return topic{Command: &cli.Command{Subcommands: tree, Usage: appSummary, Description: appDetails, Action: needsCommand}}
+// rootTopic builds the command tree.
+func rootTopic() topic {
+	return topic{command: parentOf("", commandDoc{summary: appSummary, details: appDetails}, commands())}
 }
 
 func (t topic) isGroup() bool    { return len(t.Subcommands) > 0 }
 func (t topic) fullName() string { return strings.TrimSpace("btrmesh " + t.path) }
 
-func (t topic) child(c *cli.Command) topic {
+func (t topic) child(c command) topic {
 	return topic{c, strings.TrimSpace(t.path + " " + c.Name)}
 }
 
 // descendants returns all commands below t, each group before its subcommands.
 func (t topic) descendants() []topic {
 	var all []topic
-	for _, c := range t.Subcommands {
+	for _, c := range t.children {
 		all = append(append(all, t.child(c)), t.child(c).descendants()...)
 	}
 	return all
@@ -44,31 +45,29 @@ func (t topic) descendants() []topic {
 // find returns the command that words name, starting at t.
 func (t topic) find(words []string) (topic, error) {
 	for _, word := range words {
-		next := t.Command.Command(word)
-		if next == nil {
+		next := slices.IndexFunc(t.children, func(c command) bool { return c.HasName(word) })
+		if next < 0 {
 			near := problem.Nearest(word, each(t.Subcommands, func(c *cli.Command) string { return c.Name }))
 			return t, fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, t.fullName()+" --help")
 		}
-		t = t.child(next)
+		t = t.child(t.children[next])
 	}
 	return t, nil
 }
 
-// attachHelp copies commandDocs into the commands below root.
-func attachHelp(root topic) {
-	for _, t := range root.descendants() {
-		doc := commandDocs[t.path]
-		t.Usage, t.Description = doc.summary, doc.details
-		if doc.prefer != "" {
-			t.Description = strings.TrimSpace(t.Description + " The preferred command is btrmesh " + doc.prefer + ".")
-		}
-		if strings.HasPrefix(t.ArgsUsage, "TASK") || t.path == "task" {
-			t.Description = strings.TrimSpace(t.Description + " " + taskSyntax)
-		}
-		if t.ArgsUsage == "REPLICA" || t.path == "replica" {
-			t.Description = strings.TrimSpace(t.Description + " " + replicaSyntax)
-		}
+// description returns the details of t, followed by the syntax of its operand.
+func (t topic) description() string {
+	sentences := []string{t.doc.details}
+	if t.doc.prefer != "" {
+		sentences = append(sentences, "The preferred command is btrmesh "+t.doc.prefer+".")
 	}
+	if strings.HasPrefix(t.ArgsUsage, "TASK") || t.path == "task" {
+		sentences = append(sentences, taskSyntax)
+	}
+	if t.ArgsUsage == "REPLICA" || t.path == "replica" {
+		sentences = append(sentences, replicaSyntax)
+	}
+	return strings.TrimSpace(strings.Join(sentences, " "))
 }
 
 func (t topic) synopsis() string {
@@ -80,9 +79,9 @@ func (t topic) synopsis() string {
 
 func (t topic) examples() []string {
 	if t.isGroup() {
-		return t.child(t.Subcommands[0]).examples()
+		return t.child(t.children[0]).examples()
 	}
-	return commandDocs[t.path].examples
+	return t.doc.examples
 }
 
 // helpEntry is a row in a list of commands or flags.
@@ -131,11 +130,11 @@ func (t topic) help() string {
 		return t.overview()
 	}
 	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n"
-	if t.Description != "" {
-		text += "\n" + wrap(t.Description, 0) + "\n"
+	if t.description() != "" {
+		text += "\n" + wrap(t.description(), 0) + "\n"
 	}
 	var subcommands []helpEntry
-	for _, c := range t.Subcommands {
+	for _, c := range t.children {
 		subcommands = append(subcommands, helpEntry{strings.Join(c.Names(), ", "), t.child(c).listedAs()})
 	}
 	return text + helpSection("Commands", subcommands) +
@@ -170,10 +169,14 @@ func wrap(text string, indent int) string {
 	return strings.Join(lines, "\n"+strings.Repeat(" ", indent))
 }
 
-func helpCommand() *cli.Command {
+func helpCommand() command {
 	return leaf{
 		name: "help", args: []string{"[COMMAND]", "[SUBCOMMAND]"}, local: true, run: runHelp,
 		flags: []cli.Flag{flagAll.define("list all commands and the global flags")},
+		help: commandDoc{
+			summary:  "Show help for a command",
+			examples: []string{"btrmesh help task add", "btrmesh help --all"},
+		},
 	}.command()
 }
 
@@ -190,7 +193,7 @@ func helpRequest(args []string) (path []string, ok bool) {
 
 // printHelp prints the help of the command at path. all selects the long form of the top-level help.
 func printHelp(w io.Writer, path []string, all bool) error {
-	t, err := rootTopic(commands()).find(path)
+	t, err := rootTopic().find(path)
 	if err != nil {
 		return err
 	}

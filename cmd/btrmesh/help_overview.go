@@ -36,10 +36,10 @@ func (t topic) groupLines() []string {
 // fullHelp returns the output of help --all.
 func (t topic) fullHelp() string {
 	groups := each(mainGroups, func(group helpGroup) string { return helpSection(string(group), t.commandsIn(group)) })
-	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.Description, 0) + "\n" + strings.Join(groups, "")
+	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.description(), 0) + "\n" + strings.Join(groups, "")
 	var all []helpEntry
 	for _, c := range t.descendants() {
-		if !c.isGroup() && commandDocs[c.path].group == groupOther {
+		if !c.isGroup() && c.doc.group == groupOther {
 			all = append(all, helpEntry{c.path, c.listedAs()})
 		}
 	}
@@ -49,8 +49,8 @@ func (t topic) fullHelp() string {
 // commandsIn lists the top-level commands of a group.
 func (t topic) commandsIn(group helpGroup) []helpEntry {
 	var entries []helpEntry
-	for _, c := range t.Subcommands {
-		if commandDocs[c.Name].group == group {
+	for _, c := range t.children {
+		if c.doc.group == group {
 			entries = append(entries, helpEntry{c.Name, c.Usage})
 		}
 	}
@@ -59,7 +59,7 @@ func (t topic) commandsIn(group helpGroup) []helpEntry {
 
 // listedAs returns the text for t in a list of commands.
 func (t topic) listedAs() string {
-	if preferred := commandDocs[t.path].prefer; preferred != "" {
+	if preferred := t.doc.prefer; preferred != "" {
 		return t.Usage + " (prefer: " + preferred + ")"
 	}
 	return t.Usage

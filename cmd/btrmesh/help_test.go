@@ -10,10 +10,7 @@ import (
 
 //test:full
 func TestHelp_CoversEveryCommand(t *testing.T) {
-	root := rootTopic(commands())
-	if got, want := len(commandDocs), len(root.descendants()); got != want {
-		t.Errorf("commandDocs has %d entries for %d commands", got, want)
-	}
+	root := rootTopic()
 	for _, c := range root.descendants() {
 		if c.Usage == "" || len(c.examples()) == 0 {
 			t.Fatalf("%s lacks a summary or an example", c.fullName())
@@ -28,8 +25,9 @@ func TestHelp_CoversEveryCommand(t *testing.T) {
 
 // TestHelp_ExamplesParse checks the arguments, flags and flag values of each example without running it.
 func TestHelp_ExamplesParse(t *testing.T) {
-	for path, doc := range commandDocs {
-		for _, example := range doc.examples {
+	for _, c := range rootTopic().descendants() {
+		path := c.path
+		for _, example := range c.doc.examples {
 			if got, err := parseOnly(strings.Fields(strings.TrimPrefix(example, "sudo "))); err != nil || got != path {
 				t.Errorf("%q selects command %q, want %q; error: %v", example, got, path, err)
 			}
@@ -44,8 +42,9 @@ func TestHelp_ExamplesParse(t *testing.T) {
 
 // parseOnly validates a command line and returns the path of the command that it would run.
 func parseOnly(args []string) (path string, err error) {
-	app := newApp(rootTopic(commands()))
-	for _, c := range rootTopic(app.Commands).descendants() {
+	root := rootTopic()
+	app := newApp(root)
+	for _, c := range root.descendants() {
 		c.Action = func(*cli.Context) error {
 			path = c.path
 			return nil
@@ -73,12 +72,12 @@ func TestHelp_AllListsEveryCommand(t *testing.T) {
 	if _, byFlag, _ := runArgs(t, "--help", "--all"); byFlag != all {
 		t.Errorf("--help --all prints\n%s", byFlag)
 	}
-	root := rootTopic(commands())
+	root := rootTopic()
 	for _, c := range root.descendants() {
 		if !c.isGroup() {
 			wantPart(t, "help --all", all, "\n  "+c.path+" ")
 		}
-		if _, err := root.find(strings.Fields(commandDocs[c.path].prefer)); err != nil {
+		if _, err := root.find(strings.Fields(c.doc.prefer)); err != nil {
 			t.Errorf("%s prefers an unknown command: %v", c.path, err)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 const defaultHistoryLimit = 20
 
-func historyCommand() *cli.Command {
+func historyCommand() command {
 	return leaf{
 		name: "history", slow: true, run: runHistory,
 		flags: append([]cli.Flag{
@@ -25,6 +25,10 @@ func historyCommand() *cli.Command {
 			flagTask.define("show only runs of `TASK`, or of the share with that name"),
 			flagTotals.define("sum up the local runs of the last `RANGE`: day, month or year"),
 		}, historyFlags()...),
+		help: commandDoc{
+			summary:  "List sent and received runs of all tasks",
+			examples: []string{"btrmesh history --all --failed --since 24h", "btrmesh history --totals month"},
+		},
 	}.command()
 }
 
@@ -121,13 +125,17 @@ func (s *session) history(
 	})
 }
 
-func eventsCommand() *cli.Command {
+func eventsCommand() command {
 	return leaf{
 		name: "events", run: runEvents,
 		flags: []cli.Flag{
 			flagFollow.define("follow new events", "f"),
 			flagSince.define("show only the last `DURATION` (30m, 24h, 7d)"),
 			flagType.define("show only these comma-separated `TYPES`, such as run,pool.gone"),
+		},
+		help: commandDoc{
+			summary:  "List events since the daemon started",
+			examples: []string{"btrmesh events --follow --type run"},
 		},
 	}.command()
 }

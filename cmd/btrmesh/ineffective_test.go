@@ -10,7 +10,7 @@ import (
 
 func TestIdleFlags_Exist(t *testing.T) {
 	for _, idle := range idleFlags {
-		at := &cli.Command{Subcommands: commands()}
+		at := rootTopic().Command
 		for word := range strings.FieldsSeq(idle.command) {
 			if at = at.Command(word); at == nil {
 				t.Fatalf("there is no command %s", idle.command)

@@ -63,7 +63,7 @@ func execute(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	if last := len(args) - 1; last > 0 && args[last] == completionFlag {
 		return complete(ctx, stdout, args[:last])
 	}
-	app := newApp(rootTopic(commands()))
+	app := newApp(rootTopic())
 	app.Reader, app.Writer, app.ErrWriter = stdin, stdout, stderr
 	ordered, err := reorder(app, args)
 	if err != nil {

@@ -62,9 +62,9 @@ func withoutSyntax(description string) string {
 // commandsMarkdown describes every command, for the manual page and the reference.
 func commandsMarkdown() string {
 	var b strings.Builder
-	for _, t := range rootTopic(commands()).descendants() {
+	for _, t := range rootTopic().descendants() {
 		heading := "##" + strings.Repeat("#", strings.Count(t.path, " "))
-		fmt.Fprintf(&b, "\n%s %s\n\n%s\n", heading, t.fullName(), strings.TrimSpace(t.Usage+". "+withoutSyntax(t.Description)))
+		fmt.Fprintf(&b, "\n%s %s\n\n%s\n", heading, t.fullName(), strings.TrimSpace(t.Usage+". "+withoutSyntax(t.description())))
 		if !t.isGroup() {
 			fmt.Fprintf(&b, "\nUsage: `%s`\n%s", t.synopsis(), flagsMarkdown(t.ownFlags()))
 			fmt.Fprintf(&b, "\nExamples:\n\n```sh\n%s\n```\n", strings.Join(t.examples(), "\n"))

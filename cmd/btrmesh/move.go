@@ -11,7 +11,7 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-func rollbackCommand() *cli.Command {
+func rollbackCommand() command {
 	return leaf{
 		name: "rollback", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runRollback,
 		flags: []cli.Flag{
@@ -22,6 +22,17 @@ func rollbackCommand() *cli.Command {
 			flagResume.define("finish a rollback or failback that has stopped half-way"),
 			flagAllowMissing.define("leave a nested subvolume without a copy as it is, and pass over a newer pin that is out of reach"),
 			noLimitFlag(),
+		},
+		help: commandDoc{
+			group:   groupGetBack,
+			summary: "Return shares or folders to an earlier time, in place",
+			details: "Files that the snapshot lacks are removed, and unchanged files are not touched. The present state is pinned first. " +
+				"Nested subvolumes are included. Stop the programs that write to the shares beforehand. " +
+				"For one folder, give SHARE/PATH or its absolute path; the rest of the share stays as it is and may remain in use.",
+			examples: []string{
+				"sudo btrmesh rollback photos --to yesterday", "sudo btrmesh rollback --before-alarm", "sudo btrmesh rollback photos --undo",
+				"sudo btrmesh rollback photos/2026 --to yesterday",
+			},
 		},
 	}.command()
 }
@@ -40,10 +51,10 @@ func runRollback(s *session) error {
 }
 
 func takeOverCommand(
-	name string, route control.Route[control.TakeOver, control.ShareOperation], all string, more ...cli.Flag,
-) *cli.Command {
+	name string, route control.Route[control.TakeOver, control.ShareOperation], all string, help commandDoc, more ...cli.Flag,
+) command {
 	return leaf{
-		name: name, args: []string{"[SHARE...]"}, dry: true, slow: true,
+		name: name, args: []string{"[SHARE...]"}, dry: true, slow: true, help: help,
 		flags: append([]cli.Flag{
 			flagAll.define(all),
 			flagFrom.define("the appliance `NAME` that has the shares now"),
@@ -61,16 +72,30 @@ func takeOverCommand(
 	}.command()
 }
 
-func failoverCommand() *cli.Command {
-	return takeOverCommand("failover", control.RouteFailover, "all shares of that appliance that have a copy here",
+func failoverCommand() command {
+	help := commandDoc{
+		group:   groupGetBack,
+		summary: "Make the copies of another appliance's shares live here",
+		details: "Run it on the appliance that has the copies. The shares are then replicated back. If the other appliance " +
+			"still works, run handover there first.",
+		examples: []string{"sudo btrmesh failover --all --from nas-a", "sudo btrmesh failover --all --from nas-a --undo"},
+	}
+	return takeOverCommand("failover", control.RouteFailover, "all shares of that appliance that have a copy here", help,
 		flagUndo.define("end the failover without sending anything back; the shares stay here, read-only"))
 }
 
-func failbackCommand() *cli.Command {
-	return takeOverCommand("failback", control.RouteFailback, "all shares that the appliance has taken over from this one")
+func failbackCommand() command {
+	help := commandDoc{
+		group:   groupGetBack,
+		summary: "Take shares back after a failover, with their tasks and history",
+		details: "Run it on the original appliance, after a handover on the other one. The original shares are updated in place, " +
+			"and their present state is pinned first.",
+		examples: []string{"sudo btrmesh failback --all --from nas-b"},
+	}
+	return takeOverCommand("failback", control.RouteFailback, "all shares that the appliance has taken over from this one", help)
 }
 
-func handoverCommand() *cli.Command {
+func handoverCommand() command {
 	return leaf{
 		name: "handover", args: []string{"[SHARE...]"}, dry: true, slow: true, needs: []namedFlag{flagTo},
 		flags: []cli.Flag{
@@ -86,6 +111,13 @@ func handoverCommand() *cli.Command {
 				return confirmAndChangeShares(s, control.RouteHandOverShares, req)
 			}
 			return changeShares(s, control.RouteHandOverShares, req(s.dry))
+		},
+		help: commandDoc{
+			group:   groupGetBack,
+			summary: "Stop writes and send the last changes, before a failover or failback",
+			details: "Run it on the appliance that has the live shares. It waits while a program has a file open for writing. " +
+				"Until the other appliance takes over, task takeback undoes it.",
+			examples: []string{"sudo btrmesh handover --all --to nas-a", "sudo btrmesh handover --all --to nas-b --for-good"},
 		},
 	}.command()
 }

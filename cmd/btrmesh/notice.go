@@ -6,12 +6,23 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-func noticeCommand() *cli.Command {
+func noticeCommand() command {
 	return group("notice",
-		leaf{name: "list", slow: true, run: runNoticeList},
+		commandDoc{summary: "List and dismiss notices"},
+		leaf{
+			name: "list", slow: true, run: runNoticeList,
+			help: commandDoc{
+				summary:  "List notices, including dismissed ones",
+				examples: []string{"btrmesh notice list"},
+			},
+		},
 		leaf{
 			name: "dismiss", args: []string{"CODE", "[SUBJECT]"}, slow: true, run: runNoticeDismiss,
 			flags: []cli.Flag{flagUndo.define("show the notice again")},
+			help: commandDoc{
+				summary:  "Hide a notice until its text changes",
+				examples: []string{"sudo btrmesh notice dismiss pool.folders tank"},
+			},
 		})
 }
 

@@ -19,26 +19,54 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-func pairCommand() *cli.Command {
+func pairCommand() command {
 	return group("pair",
+		commandDoc{group: groupSetUp, summary: "Add appliances to the mesh"},
 		leaf{
 			name: "invite", run: runPairInvite,
 			flags: append(grantFlags("allow the joining appliance to replicate into the local `POOL`"),
 				flagTTL.define("expire the invite after `DURATION` (default: 15m)"),
 				flagNoWait.define("exit after printing the invite")),
+			help: commandDoc{
+				summary:  "Create an invite and wait until it is used",
+				details:  "Run the printed command on the other appliance. Each invite works once.",
+				examples: []string{"sudo btrmesh pair invite", "sudo btrmesh pair invite --receive-into tank --quota 2T"},
+			},
 		},
 		leaf{
 			name: "join",
 			args: []string{"CODE"}, slow: true, run: runPairJoin, needs: []namedFlag{flagAt},
 			flags: append([]cli.Flag{flagAt.define("`HOST[:PORT]` of the inviting appliance, or of its gateway")},
 				grantFlags("allow the inviting appliance to replicate into the local `POOL`")...),
+			help: commandDoc{
+				summary:  "Join a mesh with an invite code",
+				details:  "If CODE is -, the code is read from stdin.",
+				examples: []string{"sudo btrmesh pair join - --at 192.168.1.10 --receive-into tank"},
+			},
 		},
 		leaf{
 			name: "discover",
 			run:  runPairDiscover,
+			help: commandDoc{
+				summary:  "Find appliances on the local network",
+				details:  "The search takes 3 seconds. Use --timeout to choose from 1 to 30 seconds.",
+				examples: []string{"btrmesh pair discover --timeout 10s"},
+			},
 		},
-		leaf{name: "list", run: runPairList},
-		leaf{name: "revoke", args: []string{"ID"}, run: runPairRevoke})
+		leaf{
+			name: "list", run: runPairList,
+			help: commandDoc{
+				summary:  "List open invites",
+				examples: []string{"btrmesh pair list"},
+			},
+		},
+		leaf{
+			name: "revoke", args: []string{"ID"}, run: runPairRevoke,
+			help: commandDoc{
+				summary:  "Revoke an open invite",
+				examples: []string{"sudo btrmesh pair revoke 3"},
+			},
+		})
 }
 
 // grantFlags returns the flags that grant access to a pool during pairing.

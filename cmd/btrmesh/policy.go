@@ -25,18 +25,62 @@ var (
 	flagReplaceAfter = newParsedFlag("replace-after", input.SecondsOrOff)
 )
 
-func policyCommand() *cli.Command {
+func policyCommand() command {
 	one := []string{"POLICY"}
 	return group("policy",
-		leaf{name: "add", args: one, flags: policyFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyAdd},
-		leaf{name: "list", slow: true, run: runPolicyList},
-		leaf{name: "show", args: one, slow: true, run: runPolicyShow},
-		leaf{name: "edit", args: one, flags: policyFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyEdit},
-		leaf{name: "enable", args: one, dry: true, long: true, run: switchPolicy(true, "enabled")},
-		leaf{name: "disable", args: one, dry: true, long: true, run: switchPolicy(false, "disabled, and so are its tasks")},
+		commandDoc{summary: "Keep a number of copies of many shares automatically"},
+		leaf{
+			name: "add", args: one, flags: policyFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyAdd,
+			help: commandDoc{
+				summary:  "Add a policy and create its tasks",
+				details:  "Give --all or --share, --copies or --to, and --every, --at or --schedule.",
+				examples: []string{"sudo btrmesh policy add everything --all --copies 2 --every 5m"},
+			},
+		},
+		leaf{
+			name: "list", slow: true, run: runPolicyList,
+			help: commandDoc{
+				summary:  "List policies",
+				examples: []string{"btrmesh policy list"},
+			},
+		},
+		leaf{
+			name: "show", args: one, slow: true, run: runPolicyShow,
+			help: commandDoc{
+				summary:  "Show the copies of each share, and the skipped shares",
+				examples: []string{"btrmesh policy show everything"},
+			},
+		},
+		leaf{
+			name: "edit", args: one, flags: policyFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyEdit,
+			help: commandDoc{
+				summary:  "Change a policy and its tasks",
+				details:  "Tasks that it no longer needs for a share or named target are archived.",
+				examples: []string{"sudo btrmesh policy edit everything --exclude scratch"},
+			},
+		},
+		leaf{
+			name: "enable", args: one, dry: true, long: true, run: switchPolicy(true, "enabled"),
+			help: commandDoc{
+				summary:  "Enable a policy and its tasks",
+				examples: []string{"sudo btrmesh policy enable everything"},
+			},
+		},
+		leaf{
+			name: "disable", args: one, dry: true, long: true, run: switchPolicy(false, "disabled, and so are its tasks"),
+			help: commandDoc{
+				summary:  "Disable a policy and its tasks",
+				examples: []string{"sudo btrmesh policy disable everything"},
+			},
+		},
 		leaf{
 			name: "remove", args: one, dry: true, long: true, run: runPolicyRemove,
 			flags: []cli.Flag{flagKeepTasks.define("let its tasks continue instead of archiving them")},
+			help: commandDoc{
+				summary:  "Remove a policy and archive its tasks",
+				details:  "Replicas and snapshots are kept.",
+				examples: []string{"sudo btrmesh policy remove everything"},
+			},
 		})
 }
 

@@ -24,10 +24,17 @@ const (
 
 var flagGuard = newParsedFlag("guard", input.PercentOrOff)
 
-func poolCommand() *cli.Command {
+func poolCommand() command {
 	grant := []string{"POOL", "[APPLIANCE]"}
 	return group("pool",
-		leaf{name: "list", flags: scopeFlags(), slow: true, run: runPoolList},
+		commandDoc{summary: "Manage btrfs file systems and access to them"},
+		leaf{
+			name: "list", flags: scopeFlags(), slow: true, run: runPoolList,
+			help: commandDoc{
+				summary:  "List pools",
+				examples: []string{"btrmesh pool list --all"},
+			},
+		},
 		leaf{
 			name: "allow", args: grant, dry: true, run: runPoolAllow,
 			flags: []cli.Flag{
@@ -38,27 +45,74 @@ func poolCommand() *cli.Command {
 				flagMinKeep.define("keep its snapshots for at least `DURATION` (30d), or off"),
 				flagGuard.define("warn and pin when `PERCENT` of a share's files are lost in a day (initially 30), or off"),
 			},
+			help: commandDoc{
+				summary:  "Allow an appliance to replicate into a pool",
+				details:  "Run it on the target. Limits that you omit keep their values. A grant to one member takes precedence over --all-members.",
+				examples: []string{"sudo btrmesh pool allow tank nas-a --quota 2T --min-keep 30d", "sudo btrmesh pool allow tank --all-members --quota 500G"},
+			},
 		},
 		leaf{
 			name: "deny", args: grant, dry: true, run: runPoolDeny,
 			flags: []cli.Flag{flagAllMembers.define("end the grant for all members; grants to single members stay")},
+			help: commandDoc{
+				summary:  "Revoke an appliance's access to a pool",
+				details:  "Its transfers into the pool stop, even if the pool is granted to all members. Its replicas are kept.",
+				examples: []string{"sudo btrmesh pool deny tank nas-a"},
+			},
 		},
 		leaf{
 			name: "adopt",
 			args: grant[:1], dry: true, long: true, run: runPoolAdopt,
 			flags: []cli.Flag{flagCopied.define("continue the shares that you have copied to the disk, with their history")},
+			help: commandDoc{
+				summary: "Accept a moved or replacement disk as a pool",
+				details: "Use it when another appliance used the disk last, or when the disk replaces a lost one. With --copied, it compares " +
+					"each share on the disk with its newest snapshot, and says what the places will get again.",
+				examples: []string{"sudo btrmesh pool adopt tank", "sudo btrmesh pool adopt tank --copied"},
+			},
 		},
 		leaf{
 			name: "forget", args: grant[:1], dry: true, run: runPoolForget,
 			flags: []cli.Flag{flagLost.define("also take the pool out of its policies, and end its grants")},
+			help: commandDoc{
+				summary: "Stop waiting for a disk that will not return",
+				details: "It archives the tasks that copy from or to the pool, which must not be mounted. It deletes no copy. " +
+					"APPLIANCE:POOL names a disk of another member. If the pool has a new disk, it gives up only the shares of the former one. " +
+					"If the disk had your own shares and has died, use btrmesh recover instead.",
+				examples: []string{"sudo btrmesh pool forget usb --dry-run"},
+			},
 		})
 }
 
-func shareCommand() *cli.Command {
+func shareCommand() command {
 	return group("share",
-		leaf{name: "list", flags: scopeFlags(), slow: true, run: runShareList},
-		leaf{name: "convert", args: []string{"PATH"}, dry: true, long: true, run: runShareConvert},
-		leaf{name: "forget", args: []string{"SHARE"}, dry: true, long: true, run: runShareForget},
+		commandDoc{summary: "Manage shares, the writable subvolumes of pools"},
+		leaf{
+			name: "list", flags: scopeFlags(), slow: true, run: runShareList,
+			help: commandDoc{
+				summary:  "List shares and their targets",
+				examples: []string{"btrmesh share list --on nas-b"},
+			},
+		},
+		leaf{
+			name: "convert", args: []string{"PATH"}, dry: true, long: true, run: runShareConvert,
+			help: commandDoc{
+				summary: "Turn a folder into a share",
+				details: "The folder keeps its path and files, and needs no space for their data. Inside a share, it becomes a nested part. " +
+					"No file may be open for writing. If the command is interrupted, repeat it.",
+				examples: []string{"sudo btrmesh share convert /tank/music"},
+			},
+		},
+		leaf{
+			name: "forget", args: []string{"SHARE"}, dry: true, long: true, run: runShareForget,
+			help: commandDoc{
+				summary: "Stop copying a share, and delete its snapshots and copies here",
+				details: "It excludes the share from the policies and archives its tasks. It deletes the local snapshots, and the copies on " +
+					"this appliance's disks and vaults, apart from pinned ones. The share itself stays. " +
+					"On an appliance that holds a copy, give SHARE@SOURCE.",
+				examples: []string{"sudo btrmesh share forget downloads --dry-run"},
+			},
+		},
 	)
 }
 

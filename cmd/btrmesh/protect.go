@@ -4,8 +4,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -13,10 +11,23 @@ import (
 
 const flagPolicy textFlag = "policy"
 
-func protectCommand() *cli.Command {
+func protectCommand() command {
 	return leaf{
 		name: "protect", args: []string{"[SHARE...]"}, dry: true, long: true, check: checkSettingFlags, run: runProtect,
 		flags: append(policyFlags(), flagPolicy.define("create or extend `POLICY` (default: one with the same targets)")),
+		help: commandDoc{
+			group:   groupSetUp,
+			summary: "Keep copies of all shares, or of the named ones",
+			details: "It creates or extends a policy. A new one keeps one copy every 5 minutes, and an existing one keeps " +
+				"the settings that you omit. On a terminal it shows a preview and asks first. " +
+				"Here --to also takes the mount point of a disk. A btrfs disk is used as a pool, and any other gets a vault with hourly copies, " +
+				"for which a script needs --yes. Such a disk may be unplugged for 14 days, unless you give --away.",
+			examples: []string{
+				"sudo btrmesh protect",
+				"sudo btrmesh protect photos documents --copies 2",
+				"sudo btrmesh protect --to nas-a:usb --at 02:00",
+			},
+		},
 	}.command()
 }
 

@@ -3,14 +3,21 @@ package main
 import (
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
 
-func purgeCommand() *cli.Command {
-	return leaf{name: "purge", dry: true, slow: true, long: true, run: runPurge}.command()
+func purgeCommand() command {
+	return leaf{
+		name: "purge", dry: true, slow: true, long: true, run: runPurge,
+		help: commandDoc{
+			summary: "Remove all of btrmesh's data from this appliance",
+			details: "It removes the policies and grants, archives the tasks, and deletes .btrmesh with all snapshots and replicas from " +
+				"each pool, including pinned ones. Shares and the copies on other appliances are not changed. " +
+				"If it is interrupted, run it again.",
+			examples: []string{"sudo btrmesh purge --dry-run", "sudo btrmesh purge"},
+		},
+	}.command()
 }
 
 func runPurge(s *session) error {

@@ -15,7 +15,7 @@ import (
 	"btrmesh/mesh/text/sharecount"
 )
 
-func recoverCommand() *cli.Command {
+func recoverCommand() command {
 	return leaf{
 		name: "recover", args: []string{"[SHARE...]"}, dry: true, long: true, run: runRecover,
 		flags: []cli.Flag{
@@ -30,6 +30,16 @@ func recoverCommand() *cli.Command {
 			sshKeyFlag(),
 			hostKeyFlag(),
 			flagAsOf.define("first return a versioned bucket or a friend's vault to its state at `TIME`, before it was attacked"),
+		},
+		help: commandDoc{
+			group:   groupGetBack,
+			summary: "Restore the shares of a dead disk or a lost appliance",
+			details: "It shows its plan and overwrites no file. With names, it restores only those shares, in that order. " +
+				"Repeat it to continue after an interruption.\n\n" +
+				"With --from, it first takes over a vault or backup disk, or pairs with the appliance that has the copies. " +
+				"A vault needs its recovery key, and the appliance that wrote it then stops doing so.\n\n" +
+				"--test takes nothing over, and needs free space for the largest share. With it, --from may also name one place of this appliance.",
+			examples: []string{"sudo btrmesh recover --dry-run", "sudo btrmesh recover --from /mnt/usb/vault", "sudo btrmesh recover --test"},
 		},
 	}.command()
 }

@@ -16,29 +16,64 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-func replicaCommand() *cli.Command {
+func replicaCommand() command {
 	replica := []string{"REPLICA"}
 	which := flagSnapshot.define("use `SNAPSHOT`, a name or time, instead of the newest snapshot")
 	as := flagAs.define("`NAME` of the new share (required without --test)")
 	return group("replica",
+		commandDoc{summary: "Inspect, verify and restore replicas"},
 		leaf{
 			name: "list", from: true, run: runReplicaList, slow: true,
 			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance")},
+			help: commandDoc{
+				summary:  "List replicas",
+				examples: []string{"btrmesh replica list --on nas-b"},
+			},
 		},
-		leaf{name: "snapshots", args: replica, from: true, run: runReplicaSnapshots},
-		leaf{name: "path", args: replica, run: runReplicaPath, flags: []cli.Flag{
-			which, withDefault("24h", flagFor.define("keep retention from deleting the snapshot for `DURATION`, or off")),
-		}},
-		leaf{name: "restore", args: replica, dry: true, from: true, run: runReplicaRestore, flags: []cli.Flag{
-			as, which, allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
-			flagPool.define("`POOL` for the new share, if the replica is in a vault"),
-			flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
-		}},
-		leaf{name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
-			flagAs.define("`NAME` of the new share (default: its name on the source)"),
-			flagReverseEvery.define("also replicate back to the source every `DURATION`"),
-			allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
-		}},
+		leaf{
+			name: "snapshots", args: replica, from: true, run: runReplicaSnapshots,
+			help: commandDoc{
+				prefer:   "snapshot list",
+				summary:  "List the snapshots of a replica",
+				examples: []string{"btrmesh replica snapshots photos@nas-a"},
+			},
+		},
+		leaf{
+			name: "path", args: replica, run: runReplicaPath, flags: []cli.Flag{
+				which, withDefault("24h", flagFor.define("keep retention from deleting the snapshot for `DURATION`, or off")),
+			},
+			help: commandDoc{
+				summary:  "Print the directory of a snapshot, to copy files from it",
+				examples: []string{"btrmesh replica path photos@nas-a", "btrmesh replica path photos@nas-a:tank"},
+			},
+		},
+		leaf{
+			name: "restore", args: replica, dry: true, from: true, run: runReplicaRestore, flags: []cli.Flag{
+				as, which, allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
+				flagPool.define("`POOL` for the new share, if the replica is in a vault"),
+				flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
+			},
+			help: commandDoc{
+				summary: "Restore a snapshot as a new share on the target",
+				details: "Replication continues unaffected.",
+				examples: []string{
+					"sudo btrmesh replica restore photos@nas-a --as photos-restored",
+					"sudo btrmesh replica restore photos@nas-a --test",
+				},
+			},
+		},
+		leaf{
+			name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
+				flagAs.define("`NAME` of the new share (default: its name on the source)"),
+				flagReverseEvery.define("also replicate back to the source every `DURATION`"),
+				allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
+			},
+			help: commandDoc{
+				summary:  "Fail over: turn a replica into the live share",
+				details:  "Afterwards, runs from the old source are refused.",
+				examples: []string{"sudo btrmesh replica promote photos@nas-a"},
+			},
+		},
 		leaf{
 			name: "reverse", args: replica, dry: true, slow: true, run: runReplicaReverse,
 			needs: []namedFlag{flagEvery},
@@ -46,27 +81,81 @@ func replicaCommand() *cli.Command {
 				flagEvery.define("replicate every `DURATION` (5m, 1h, 1d), at least 1m"),
 				flagPool.define("`POOL` on the old source (default: the pool of the old share)"),
 			},
+			help: commandDoc{
+				summary:  "Replicate a promoted share to its old source",
+				details:  "The old share is not changed. The data arrives next to it as a replica.",
+				examples: []string{"sudo btrmesh replica reverse photos@nas-a --every 5m"},
+			},
 		},
 		leaf{
 			name: "delete", args: replica, dry: true, slow: true, run: runReplicaDelete,
 			flags: []cli.Flag{flagPool.define("select the replica in `POOL`")},
+			help: commandDoc{
+				summary:  "Permanently delete a replica and all its snapshots",
+				examples: []string{"sudo btrmesh replica delete photos@nas-a --dry-run"},
+			},
 		},
-		leaf{name: "repair", args: replica, flags: verifyScopeFlags(), run: runReplicaRepair},
-		leaf{name: "acknowledge", args: []string{"REPLICA", "[SNAPSHOT]"}, dry: true, run: runReplicaAcknowledge},
-		leaf{name: "guard", args: []string{"REPLICA", "SETTING"}, dry: true, run: runReplicaGuard},
+		leaf{
+			name: "repair", args: replica, flags: verifyScopeFlags(), run: runReplicaRepair,
+			help: commandDoc{
+				summary: "Fetch the damaged parts of a replica from its source",
+				details: "It verifies the newest snapshot, also of each nested subvolume, and adds a corrected copy. " +
+					"Existing snapshots are not changed.",
+				examples: []string{"sudo btrmesh replica repair photos@nas-a"},
+			},
+		},
+		leaf{
+			name: "acknowledge", args: []string{"REPLICA", "[SNAPSHOT]"}, dry: true, run: runReplicaAcknowledge,
+			help: commandDoc{
+				summary: "End the warning about a mass change",
+				details: "Run it on the target. Without SNAPSHOT it ends all mass-change warnings of the replica. " +
+					"The snapshot from before a change stays pinned for the rest of its 30 days, and at least for 7.",
+				examples: []string{"sudo btrmesh replica acknowledge photos@nas-a"},
+			},
+		},
+		leaf{
+			name: "guard", args: []string{"REPLICA", "SETTING"}, dry: true, run: runReplicaGuard,
+			help: commandDoc{
+				summary: "Set the mass-change guard of one replica or share",
+				details: "SETTING is a percentage of the files, off, default (that of the grant) or rotating. Use rotating for a share " +
+					"that deletes its oldest files all the time, such as a camera's: only the loss within one run then counts. " +
+					"Name a local share as POOL:SHARE to set the guard of its own snapshots. default also undoes acknowledge --routine.",
+				examples: []string{"sudo btrmesh replica guard camera@nas-a rotating"},
+			},
+		},
 		leaf{
 			name: "verify", args: replica, run: runReplicaVerify,
 			flags: append([]cli.Flag{
 				flagDeep.define("compare the contents of the newest snapshot with the source"),
 				flagCancel.define("cancel the running verification or repair"),
 			}, verifyScopeFlags()...),
+			help: commandDoc{
+				summary: "Check that a replica is intact",
+				details: "It includes nested subvolumes. Without --deep, it checks only that each snapshot is read-only and has the " +
+					"recorded UUID, and that no damage is known.",
+				examples: []string{"btrmesh replica verify photos@nas-a --deep"},
+			},
 		})
 }
 
-func receiveCommand() *cli.Command {
+func receiveCommand() command {
 	return group("receive",
-		leaf{name: "list", run: runReceiveList},
-		leaf{name: "history", args: []string{"REPLICA"}, flags: historyFlags(), run: runReceiveHistory})
+		commandDoc{summary: "Inspect incoming replication"},
+		leaf{
+			name: "list", run: runReceiveList,
+			help: commandDoc{
+				prefer:   "replica list",
+				summary:  "List local replicas and the tasks that update them",
+				examples: []string{"btrmesh receive list"},
+			},
+		},
+		leaf{
+			name: "history", args: []string{"REPLICA"}, flags: historyFlags(), run: runReceiveHistory,
+			help: commandDoc{
+				summary:  "List the runs that a replica received",
+				examples: []string{"btrmesh receive history photos@nas-a --since 7d"},
+			},
+		})
 }
 
 // noReplica is the message for an empty list of replicas.

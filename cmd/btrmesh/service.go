@@ -15,12 +15,24 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-func serviceCommand() *cli.Command {
+func serviceCommand() command {
 	return group("service",
-		leaf{name: "on", dry: true, run: runService},
+		commandDoc{summary: "Turn replication on or off on this appliance"},
+		leaf{
+			name: "on", dry: true, run: runService,
+			help: commandDoc{
+				summary:  "Turn replication on",
+				examples: []string{"sudo btrmesh service on"},
+			},
+		},
 		leaf{
 			name: "off", dry: true, run: runService,
 			flags: []cli.Flag{flagNow.define("also cancel running transfers at a checkpoint")},
+			help: commandDoc{
+				summary:  "Stop starting runs and refuse incoming ones",
+				details:  "The daemon keeps running.",
+				examples: []string{"sudo btrmesh service off --now"},
+			},
 		})
 }
 
@@ -57,12 +69,43 @@ func serviceWord(on bool) string {
 	return "service off"
 }
 
-func webCommand() *cli.Command {
+func webCommand() command {
 	return group("web",
-		leaf{name: "setup", run: runWebSetup},
-		leaf{name: "url", run: runWebURL},
-		leaf{name: "password", run: runWebPassword},
-		leaf{name: "listen", args: []string{"ADDR:PORT"}, run: runWebListen})
+		commandDoc{group: groupSetUp, summary: "Configure access to the web UI"},
+		leaf{
+			name: "setup", run: runWebSetup,
+			help: commandDoc{
+				summary: "Open the web UI to the network, and print a link that asks for a new password",
+				details: "The link works once, within 15 minutes. It also replaces a forgotten password. " +
+					"An address from the configuration file stays as it is.",
+				examples: []string{"sudo btrmesh web setup"},
+			},
+		},
+		leaf{
+			name: "url", run: runWebURL,
+			help: commandDoc{
+				summary:  "Print a single-use login link that is valid for one minute",
+				details:  "For a loopback address, it also explains how to connect from another machine.",
+				examples: []string{"sudo btrmesh web url"},
+			},
+		},
+		leaf{
+			name: "password", run: runWebPassword,
+			help: commandDoc{
+				summary:  "Set the password of the web UI",
+				details:  "The password is read from the terminal or from stdin. All sessions are logged out.",
+				examples: []string{"sudo btrmesh web password"},
+			},
+		},
+		leaf{
+			name: "listen", args: []string{"ADDR:PORT"}, run: runWebListen,
+			help: commandDoc{
+				summary: "Set the address of the web UI, or turn it off",
+				details: "Set a password before you use an address that other machines can reach. " +
+					"The command is refused if the configuration file sets web.listen.",
+				examples: []string{"sudo btrmesh web listen 0.0.0.0:8485", "sudo btrmesh web listen off"},
+			},
+		})
 }
 
 func runWebSetup(s *session) error {
@@ -137,10 +180,18 @@ func runWebPassword(s *session) error {
 	})
 }
 
-func metricsCommand() *cli.Command {
+func metricsCommand() command {
 	return leaf{
 		name: "metrics", slow: true, run: runMetrics,
 		flags: []cli.Flag{flagWrite.define("write atomically to `FILE`, for the node exporter's textfile collector")},
+		help: commandDoc{
+			summary: "Print Prometheus metrics",
+			details: "To serve them over HTTP, set metrics.listen in the configuration file.",
+			examples: []string{
+				"btrmesh metrics",
+				"sudo btrmesh metrics --write /var/lib/prometheus/node-exporter/btrmesh.prom",
+			},
+		},
 	}.command()
 }
 

@@ -22,21 +22,60 @@ const (
 
 var flagFor = newParsedFlag("for", input.SecondsOrOff)
 
-func snapshotCommand() *cli.Command {
+func snapshotCommand() command {
 	share, one := []string{"SHARE"}, []string{"SHARE", "SNAPSHOT"}
 	return group("snapshot",
-		leaf{name: "list", args: share, slow: true, run: runSnapshotList},
+		commandDoc{group: groupEveryDay, summary: "List, create, pin, compare and delete snapshots"},
+		leaf{
+			name: "list", args: share, slow: true, run: runSnapshotList,
+			help: commandDoc{
+				summary: "Show where each snapshot is, why it is kept and what changed",
+				details: "SHARE is a share or task on the source, or a replica on the target. FILES counts added (+), " +
+					"modified (~) and deleted (-) files.",
+				examples: []string{"btrmesh snapshot list photos", "btrmesh snapshot list photos@nas-a"},
+			},
+		},
 		snapshotDiffLeaf(),
-		leaf{name: "create", args: share, slow: true, run: runSnapshotCreate, flags: append(pinFlags(), flagPin.define("also pin it"))},
+		leaf{
+			name: "create", args: share, slow: true, run: runSnapshotCreate, flags: append(pinFlags(), flagPin.define("also pin it")),
+			help: commandDoc{
+				summary:  "Take a snapshot now and send it",
+				examples: []string{"sudo btrmesh snapshot create photos --pin --note before-upgrade"},
+			},
+		},
 		leaf{
 			name: "pin", args: one, slow: true, run: runSnapshotPin,
 			flags: append(pinFlags(), flagWithCopies.define("also pin a share's copies on the disks and vaults of this appliance")),
+			help: commandDoc{
+				summary:  "Protect a snapshot on this appliance from deletion",
+				details:  "SNAPSHOT is a name, or a time such as latest, yesterday or 2026-12-22.",
+				examples: []string{"sudo btrmesh snapshot pin photos latest --with-copies", "sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d"},
+			},
 		},
-		leaf{name: "unpin", args: one, slow: true, dry: true, run: runSnapshotUnpin},
-		leaf{name: "acknowledge", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotAcknowledge},
+		leaf{
+			name: "unpin", args: one, slow: true, dry: true, run: runSnapshotUnpin,
+			help: commandDoc{
+				summary:  "Remove the pins of a snapshot on this appliance",
+				examples: []string{"sudo btrmesh snapshot unpin photos@nas-a 20261222T140000Z"},
+			},
+		},
+		leaf{
+			name: "acknowledge", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotAcknowledge,
+			help: commandDoc{
+				summary: "End the alarm of a snapshot on this appliance",
+				details: "A snapshot is kept and reported if a mass change followed it, or if a restore left out its newer work. " +
+					"Restore what you need from it first. SNAPSHOT may be omitted if there is only one alarm.",
+				examples: []string{"sudo btrmesh snapshot acknowledge photos@nas-a 20261222T140000Z"},
+			},
+		},
 		leaf{
 			name: "delete", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotDelete,
 			flags: []cli.Flag{flagBefore.define("delete all snapshots older than the one that was current at `TIME`")},
+			help: commandDoc{
+				summary:  "Delete snapshots on this appliance",
+				details:  "Pinned and mounted snapshots are kept, and so is the one that the next run needs.",
+				examples: []string{"sudo btrmesh snapshot delete photos@nas-a --before 2026-10-01 --dry-run"},
+			},
 		})
 }
 

@@ -11,6 +11,11 @@ import (
 func snapshotDiffLeaf() leaf {
 	return leaf{
 		name: "diff", args: []string{"SHARE", "A", "[B]"}, long: true, run: runSnapshotDiff, from: true,
+		help: commandDoc{
+			summary:  "List the paths that were added, modified or deleted",
+			details:  "A and B are times. B defaults to the live share, or on a target to the newest snapshot. " + timeSyntax,
+			examples: []string{"sudo btrmesh snapshot diff photos yesterday"},
+		},
 	}
 }
 

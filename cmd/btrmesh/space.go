@@ -20,11 +20,22 @@ const (
 	flagSpaceVault  textFlag = "vault"
 )
 
-func spaceCommand() *cli.Command {
-	return leaf{name: "space", args: []string{"[SHARE]"}, slow: true, run: runSpace, flags: []cli.Flag{
-		flagSpaceFolder.define("show only the largest folders in `PATH`, relative to SHARE; . is its top"),
-		flagSpaceVault.define("show only the newest files and the history in `VAULT`"),
-	}}.command()
+func spaceCommand() command {
+	return leaf{
+		name: "space", args: []string{"[SHARE]"}, slow: true, run: runSpace, flags: []cli.Flag{
+			flagSpaceFolder.define("show only the largest folders in `PATH`, relative to SHARE; . is its top"),
+			flagSpaceVault.define("show only the newest files and the history in `VAULT`"),
+		},
+		help: commandDoc{
+			group:   groupEveryDay,
+			summary: "Show what uses the space, and how to free it",
+			details: "It covers the local pools and the copies that other appliances keep for this one, and needs no quotas. " +
+				"Sizes are estimates from a few seconds of sampling. With SHARE, it lists every way to free that share's space. " +
+				"On a terminal, it then measures the history in each vault and the largest folders of SHARE, which takes longer. " +
+				"A script gets those with --vault and --folder.",
+			examples: []string{"btrmesh space", "btrmesh space photos", "sudo btrmesh space photos --folder ."},
+		},
+	}.command()
 }
 
 // placedUse is a row of the piped output.

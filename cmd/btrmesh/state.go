@@ -20,8 +20,15 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-func initCommand() *cli.Command {
-	return leaf{name: "init", flags: nodeFlags(), local: true, run: runInit}.command()
+func initCommand() command {
+	return leaf{
+		name: "init", flags: nodeFlags(), local: true, run: runInit,
+		help: commandDoc{
+			summary:  "Create the identity and configuration of this appliance",
+			details:  "Running it again changes nothing.",
+			examples: []string{"sudo btrmesh init --name nas-a"},
+		},
+	}.command()
 }
 
 // initResult is the JSON output of init.
@@ -90,17 +97,34 @@ func writeConfigName(path, name string) error {
 	return writeAtomic(path, content, 0o600)
 }
 
-func stateCommand() *cli.Command {
+func stateCommand() command {
 	return group("state",
-		leaf{name: "check", slow: true, run: runStateCheck},
+		commandDoc{summary: "Check, back up and restore the daemon's database"},
+		leaf{
+			name: "check", slow: true, run: runStateCheck,
+			help: commandDoc{
+				summary:  "Check the database for damage",
+				examples: []string{"btrmesh state check"},
+			},
+		},
 		leaf{
 			name: "backup",
 			args: []string{"[FILE]"}, run: runStateBackup,
 			flags: []cli.Flag{flagWithKey.define("include the private key; anyone who has it can impersonate this appliance")},
+			help: commandDoc{
+				summary:  "Back up members, grants, tasks and settings",
+				details:  "The history is not included. If FILE is -, the backup goes to stdout.",
+				examples: []string{"sudo btrmesh state backup nas-a.backup --with-key"},
+			},
 		},
 		leaf{
 			name: "restore", args: []string{"FILE"}, local: true, run: runStateRestore,
 			flags: nodeFlags()[:2], // --config and --state
+			help: commandDoc{
+				summary:  "Restore a backup into an empty state directory",
+				details:  "Run it before you start the daemon.",
+				examples: []string{"sudo btrmesh state restore nas-a.backup"},
+			},
 		})
 }
 

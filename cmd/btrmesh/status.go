@@ -27,7 +27,20 @@ func statusCommand() leaf {
 			flagCheck.define("print warnings only; exit 10 when degraded, 11 when critical"),
 		},
 		run: runStatus,
+		help: commandDoc{
+			group:   groupEveryDay,
+			summary: "Show whether your shares are safe, or the copies of one share",
+			details: "On a terminal it prints the verdict, one line per place and one entry per problem. With --verbose, or in a pipe, " +
+				"it prints tables of all shares, tasks and replicas. If a share is named like an appliance, write POOL:SHARE.",
+			examples: []string{"btrmesh status", "btrmesh status photos", "btrmesh status --check"},
+		},
 	}
+}
+
+func clusterCommand() command {
+	status := statusCommand()
+	status.help = commandDoc{prefer: "status", summary: "Show the status of the mesh", examples: []string{"btrmesh cluster status"}}
+	return group("cluster", commandDoc{summary: "Inspect the whole mesh"}, status)
 }
 
 // runStatus prints the status. With --watch it repeats until Ctrl-C, redrawing a terminal and otherwise

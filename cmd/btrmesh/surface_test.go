@@ -57,7 +57,7 @@ func TestSurface_OnlyGrows(t *testing.T) {
 func currentSurface(t *testing.T) surface {
 	t.Helper()
 	s := surface{}
-	s.addCommands("", commands())
+	s.addCommands("", rootTopic().Subcommands)
 	s.add("env", poolsVariable)
 	for _, key := range conf.Keys() {
 		s.add("config", key)

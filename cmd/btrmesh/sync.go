@@ -10,10 +10,19 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-func syncCommand() *cli.Command {
+func syncCommand() command {
 	return leaf{
 		name: "sync", args: []string{"[SHARE...]"}, dry: true, long: true, run: runSync,
 		flags: []cli.Flag{flagTo.define("copy only to `PLACE`: an appliance, a pool, a vault or the mount point of a disk")},
+		help: commandDoc{
+			group:   groupEveryDay,
+			summary: "Copy the latest changes now and wait",
+			details: "It runs every enabled task of the shares and their nested subvolumes, or of all shares. " +
+				"It fails if a copy fails, or if no place has the present state of a share. A place with --away may be absent, " +
+				"unless all places of a share are unplugged disks. " +
+				"With --to, only that place counts. It must not be away, and the command waits until its disk can be unmounted.",
+			examples: []string{"sudo btrmesh sync", "sudo btrmesh sync photos", "sudo btrmesh sync --to nas-b"},
+		},
 	}.command()
 }
 

@@ -16,9 +16,10 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-func taskCommand() *cli.Command {
+func taskCommand() command {
 	task := []string{"TASK"}
 	return group("task",
+		commandDoc{summary: "Manage the tasks that replicate shares from this appliance"},
 		leaf{
 			name: "add", args: []string{"SHARE"}, dry: true, slow: true, check: checkTaskAdd, run: runTaskAdd,
 			flags: append([]cli.Flag{
@@ -28,6 +29,16 @@ func taskCommand() *cli.Command {
 				flagRecursive.define("include nested subvolumes, now and later, by adding a policy"),
 				flagName.define("`NAME` of the task (default: SHARE-APPLIANCE)"),
 			}, settingFlags()...),
+			help: commandDoc{
+				summary: "Replicate a share to another appliance or pool",
+				details: "The target must grant access first; see btrmesh pool allow. Give --to or --local-only, " +
+					"and one of --every, --at and --schedule.",
+				examples: []string{
+					"sudo btrmesh task add photos --to nas-b --pool tank --every 5m",
+					"sudo btrmesh task add documents --to nas-b --at 02:00",
+					"sudo btrmesh task add scratch --local-only --every 1h",
+				},
+			},
 		},
 		leaf{
 			name: "list", run: runTaskList,
@@ -37,20 +48,63 @@ func taskCommand() *cli.Command {
 				flagLate.define("show only tasks that are behind schedule"),
 				flagArchived.define("show only archived tasks"),
 			},
+			help: commandDoc{
+				summary:  "List tasks",
+				examples: []string{"btrmesh task list --late"},
+			},
 		},
-		leaf{name: "show", args: task, run: forEachTask(runTaskShow)},
+		leaf{
+			name: "show", args: task, run: forEachTask(runTaskShow),
+			help: commandDoc{
+				summary:  "Show the details of a task",
+				examples: []string{"btrmesh task show photos-nas-b"},
+			},
+		},
 		leaf{
 			name: "edit", args: task, flags: settingFlags(), dry: true, slow: true, check: checkSettingFlags,
 			run: forEachTask(runTaskEdit),
+			help: commandDoc{
+				summary: "Change the settings of a task",
+				details: "Settings that you omit keep their values. The defaults apply only to new tasks.",
+				examples: []string{
+					"sudo btrmesh task edit photos-nas-b --keep-target last=24,daily=30,monthly=12",
+					"sudo btrmesh task edit photos-nas-b --window 22:00-06:00,outside=2M",
+				},
+			},
 		},
-		leaf{name: "rename", args: []string{"TASK", "NAME"}, dry: true, slow: true, run: runTaskRename},
-		leaf{name: "archive", args: task, dry: true, run: forEachTask(runTaskArchive)},
-		leaf{name: "enable", args: task, dry: true, run: forEachTask(runTaskEnable)},
+		leaf{
+			name: "rename", args: []string{"TASK", "NAME"}, dry: true, slow: true, run: runTaskRename,
+			help: commandDoc{
+				summary:  "Rename a task",
+				details:  "Its history, snapshots and replica stay with it.",
+				examples: []string{"sudo btrmesh task rename photos-nas-b photos-offsite"},
+			},
+		},
+		leaf{
+			name: "archive", args: task, dry: true, run: forEachTask(runTaskArchive),
+			help: commandDoc{
+				summary:  "Stop a task and hide it from lists",
+				details:  "Its history, snapshots and replica are kept. btrmesh task enable brings it back.",
+				examples: []string{"sudo btrmesh task archive photos-nas-b"},
+			},
+		},
+		leaf{
+			name: "enable", args: task, dry: true, run: forEachTask(runTaskEnable),
+			help: commandDoc{
+				summary:  "Enable a task",
+				examples: []string{"sudo btrmesh task enable photos-nas-b"},
+			},
+		},
 		leaf{
 			name: "disable", args: task, dry: true, run: forEachTask(runTaskDisable, flagRelease),
 			flags: []cli.Flag{
 				flagNow.define("also cancel its running transfer"),
 				flagRelease.define("also delete its snapshots on the source; the next run is a full transfer"),
+			},
+			help: commandDoc{
+				summary:  "Disable a task",
+				details:  "The replica and the history are kept. Tasks cannot be deleted.",
+				examples: []string{"sudo btrmesh task disable photos-nas-b"},
 			},
 		},
 		leaf{
@@ -59,9 +113,29 @@ func taskCommand() *cli.Command {
 				flagWait.define("show progress until the run and those of nested subvolumes end"),
 				flagFull.define("send the whole share again instead of the changes"),
 			},
+			help: commandDoc{
+				summary: "Run a task now",
+				details: "It also runs the tasks that send nested subvolumes to the same pool. With --wait, it fails if any run fails. " +
+					"It does not wait for a nested subvolume whose own window is closed.",
+				examples: []string{"sudo btrmesh task run photos-nas-b --wait"},
+			},
 		},
-		leaf{name: "handover", args: task, dry: true, run: runTaskHandOver},
-		leaf{name: "takeback", args: task, dry: true, run: runTaskTakeBack},
+		leaf{
+			name: "handover", args: task, dry: true, run: runTaskHandOver,
+			help: commandDoc{
+				summary: "Prepare a planned failover without losing writes",
+				details: "Makes the share read-only, sends its last changes and disables the task. Afterwards, run btrmesh " +
+					"replica promote on the target.",
+				examples: []string{"sudo btrmesh task handover photos-nas-b"},
+			},
+		},
+		leaf{
+			name: "takeback", args: task, dry: true, run: runTaskTakeBack,
+			help: commandDoc{
+				summary:  "Undo a handover before the replica is promoted",
+				examples: []string{"sudo btrmesh task takeback photos-nas-b"},
+			},
+		},
 		leaf{
 			name: "restore", args: task, dry: true,
 			run: runTaskRestore, needs: []namedFlag{flagAs},
@@ -70,10 +144,35 @@ func taskCommand() *cli.Command {
 				flagSnapshot.define("`SNAPSHOT` to restore, by name or time (default: the newest intact one)"),
 				allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 			},
+			help: commandDoc{
+				summary:  "Restore a snapshot as a new share on the source",
+				details:  "By default it uses the newest intact snapshot, whether that is local, on a target or relayed.",
+				examples: []string{"sudo btrmesh task restore photos-nas-b --as photos-restored"},
+			},
 		},
-		leaf{name: "cancel", args: task, run: forEachTask(runTaskCancel)},
-		leaf{name: "conflicts", args: task, slow: true, run: runTaskConflicts},
-		leaf{name: "history", args: task, flags: historyFlags(), run: runTaskHistory})
+		leaf{
+			name: "cancel", args: task, run: forEachTask(runTaskCancel),
+			help: commandDoc{
+				summary:  "Cancel the current run or restore of a task",
+				details:  "The next run resumes from the last checkpoint.",
+				examples: []string{"sudo btrmesh task cancel photos-nas-b"},
+			},
+		},
+		leaf{
+			name: "conflicts", args: task, slow: true, run: runTaskConflicts,
+			help: commandDoc{
+				summary:  "List local changes that a promoted replica lacks",
+				details:  "Run it on the old source after a failover.",
+				examples: []string{"sudo btrmesh task conflicts photos-nas-b"},
+			},
+		},
+		leaf{
+			name: "history", args: task, flags: historyFlags(), run: runTaskHistory,
+			help: commandDoc{
+				summary:  "List the runs of a task",
+				examples: []string{"btrmesh task history photos-nas-b --failed"},
+			},
+		})
 }
 
 func runTaskList(s *session) error {

@@ -3,15 +3,22 @@ package main
 import (
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
 
-func tidyCommand() *cli.Command {
-	return leaf{name: "tidy", args: []string{"[SHARE...]"}, dry: true, long: true, run: runTidy}.command()
+func tidyCommand() command {
+	return leaf{
+		name: "tidy", args: []string{"[SHARE...]"}, dry: true, long: true, run: runTidy,
+		help: commandDoc{
+			summary: "Delete what ended failovers have left on this appliance",
+			details: "It deletes the read-only shares that are live on another appliance again, with their local snapshots, and the " +
+				"replicas that carried shares back. It keeps whatever is pinned or mounted. " +
+				"It deletes a share that may have the only copy of a file only if you name it.",
+			examples: []string{"sudo btrmesh tidy --dry-run"},
+		},
+	}.command()
 }
 
 func runTidy(s *session) error {

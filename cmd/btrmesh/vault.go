@@ -16,9 +16,10 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-func vaultCommand() *cli.Command {
+func vaultCommand() command {
 	cancel := flagCancel.define("stop the check or prune that is running")
 	return group("vault",
+		commandDoc{group: groupSetUp, summary: "Keep encrypted copies on a disk, server or bucket, or at a friend's"},
 		leaf{
 			name: "add", args: []string{"NAME", "LOCATION"}, dry: true, long: true, takesSecret: true, run: runVaultAdd,
 			flags: []cli.Flag{
@@ -31,27 +32,101 @@ func vaultCommand() *cli.Command {
 				flagReadData.define("let scheduled checks download everything, which a bucket's provider bills"),
 				flagTakeOver.define("open a vault that another appliance writes, which then stops"),
 			},
+			help: commandDoc{
+				summary: "Create a vault and print its recovery sheet",
+				details: "LOCATION is a directory on another disk, sftp:USER@HOST:PATH, s3:https://HOST/BUCKET, rest:https://HOST/PATH, " +
+					"or the code from a friend. " +
+					"The vault counts as a copy once you have entered its key again. Then name it as a target: btrmesh protect --to NAME.\n\n" +
+					"A bucket's address and credentials file may be as its provider hands them out. " +
+					"Otherwise its credentials are the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..., " +
+					"and those of a REST server RESTIC_REST_USERNAME=... and RESTIC_REST_PASSWORD=...\n\n" +
+					"For an SSH server, the command asks you to confirm the host key. It then shows a new key to install there, or takes the " +
+					"account's password. In a credentials file, that is the line SFTP_PASSWORD=... With a port, write sftp://USER@HOST:PORT/PATH.\n\n" +
+					"Repeat the command to give a vault new credentials, or the location to which you have moved its files.",
+				examples: []string{
+					"sudo btrmesh vault add usb /mnt/usb/vault",
+					"sudo btrmesh vault add cloud s3:https://s3.example.org/bucket --credentials s3.env",
+					"sudo btrmesh vault add friend CODE --at nas.example.org",
+				},
+			},
 		},
 		leaf{
 			name: "confirm", args: []string{"NAME"}, dry: true, slow: true, takesSecret: true, run: runVaultConfirm,
 			flags: []cli.Flag{flagKeyFile.define("read the recovery key from `FILE` instead of stdin")},
+			help: commandDoc{
+				summary:  "Enter the recovery key, so that a vault counts as a copy",
+				details:  "It also tests a sheet at any later time, and takes the new password after restic has changed the key.",
+				examples: []string{"sudo btrmesh vault confirm usb"},
+			},
 		},
 		leaf{
 			name: "rekey", args: []string{"NAME"}, dry: true, long: true, takesSecret: true, run: runVaultRekey,
 			flags: []cli.Flag{flagKeyFile.define("read the new key from `FILE`, or create FILE with one; this confirms the key")},
+			help: commandDoc{
+				summary: "Replace the recovery key of a vault",
+				details: "It prints a new sheet, and removes the old key once you have entered the new one. That helps against a lost sheet, but " +
+					say.RekeyLimits + ".",
+				examples: []string{"sudo btrmesh vault rekey usb"},
+			},
 		},
-		leaf{name: "list", run: runVaultList},
-		leaf{name: "limit", args: []string{"NAME", "RATE|off"}, dry: true, run: runVaultLimit},
-		leaf{name: "sheet", args: []string{"NAME"}, run: runVaultSheet},
+		leaf{
+			name: "list", run: runVaultList,
+			help: commandDoc{
+				summary:  "List the vaults and their state",
+				examples: []string{"btrmesh vault list"},
+			},
+		},
+		leaf{
+			name: "limit", args: []string{"NAME", "RATE|off"}, dry: true, run: runVaultLimit,
+			help: commandDoc{
+				summary:  "Limit the total bandwidth to a vault",
+				details:  "RATE is in bytes per second and is shared by all runs.",
+				examples: []string{"sudo btrmesh vault limit usb 5M"},
+			},
+		},
+		leaf{
+			name: "sheet", args: []string{"NAME"}, run: runVaultSheet,
+			help: commandDoc{
+				summary:  "Print the recovery sheet of a vault, with its key",
+				examples: []string{"sudo btrmesh vault sheet usb"},
+			},
+		},
 		leaf{
 			name: "check", args: []string{"NAME"}, long: true, run: runVaultCheck,
 			flags: []cli.Flag{flagReadData.define("read all data instead of a sample"), cancel},
+			help: commandDoc{
+				summary: "Check the files of a vault, and repair them",
+				details: "The daemon does this every day. It compares the lists of files with its own record, and reads a sample of the data. " +
+					"A check that finds nothing ends the warning about earlier findings.",
+				examples: []string{"sudo btrmesh vault check usb --read-data"},
+			},
 		},
-		leaf{name: "prune", args: []string{"NAME"}, dry: true, long: true, run: runVaultPrune, flags: []cli.Flag{cancel}},
-		leaf{name: "unlock", args: []string{"NAME"}, dry: true, long: true, run: runVaultUnlock},
+		leaf{
+			name: "prune", args: []string{"NAME"}, dry: true, long: true, run: runVaultPrune, flags: []cli.Flag{cancel},
+			help: commandDoc{
+				summary:  "Reclaim the space of deleted snapshots",
+				details:  "The daemon does this every day, and when the vault is full. It waits for the runs that are in progress.",
+				examples: []string{"sudo btrmesh vault prune usb --dry-run"},
+			},
+		},
+		leaf{
+			name: "unlock", args: []string{"NAME"}, dry: true, long: true, run: runVaultUnlock,
+			help: commandDoc{
+				summary: "Remove the lock that a lost appliance has left in a vault",
+				details: "Such a lock otherwise expires after 30 minutes. The command waits 15 seconds, in which an appliance that is " +
+					"still at work stops. It leaves the locks of restic alone.",
+				examples: []string{"sudo btrmesh vault unlock usb --dry-run"},
+			},
+		},
 		leaf{
 			name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove,
 			flags: []cli.Flag{flagLost.define("also take the vault out of its policies, and archive its tasks")},
+			help: commandDoc{
+				summary: "Forget a vault and its key",
+				details: "Its files stay, and only the recovery sheet opens them. " +
+					"Without --lost, no policy or task may still have it as a target.",
+				examples: []string{"sudo btrmesh vault remove usb --dry-run"},
+			},
 		},
 		vaultHostCommand())
 }

@@ -52,10 +52,14 @@ func formatVersion(release string, settings []debug.BuildSetting) string {
 	return release[:min(len(release), maxVersionLength-len(suffix))] + suffix
 }
 
-func versionCommand() *cli.Command {
+func versionCommand() command {
 	return leaf{
 		name: "version", local: true, run: runVersion,
 		flags: []cli.Flag{flagAll.define("ask every appliance for its version")},
+		help: commandDoc{
+			summary:  "Show the version",
+			examples: []string{"btrmesh version", "btrmesh version --all"},
+		},
 	}.command()
 }
 

@@ -1,7 +1,5 @@
 package main
 
-import "maps"
-
 // commandDoc is the source of a command's help, manual page entry and reference entry.
 type commandDoc struct {
 	summary  string    // one line without a final period
@@ -27,14 +25,3 @@ const (
 	replicaSyntax = "REPLICA is SHARE@SOURCE, for example photos@nas-a. " +
 		"The name of the share is enough if it has only one replica here. If several pools hold a replica of that name, write SHARE@SOURCE:POOL."
 )
-
-// commandDocs documents every command, keyed by its path.
-var commandDocs = mergeDocs(daemonDocs, meshDocs, replicationDocs, restoreDocs, everydayDocs, vaultDocs, gatewayDocs)
-
-func mergeDocs(groups ...map[string]commandDoc) map[string]commandDoc {
-	all := map[string]commandDoc{}
-	for _, group := range groups {
-		maps.Copy(all, group)
-	}
-	return all
-}
