@@ -70,8 +70,8 @@ var systemClockUsers = map[string][]string{
 	"web/login/link.go":                 {"kindFor", "NewLink"},
 	"web/login/password.go":             {"checkPassword"},
 	"web/login/sessions.go":             {"begin", "Find", "CountOthers"},
-	"web/share_cache.go":                {"content"},
-	"web/found_search.go":               {"searchFiles", "open"},
+	"web/shares_cache.go":               {"content"},
+	"web/shares_found_search.go":        {"searchFiles", "open"},
 }
 
 // timerPackages deal only in timeouts, and have no wall clock.

@@ -6,7 +6,8 @@
 // its parameter "do" names one of the actions in actions.go, GET shows that action's form and POST
 // submits it. Slow actions continue as jobs. Open pages receive updates from live.go.
 //
-// Each area, such as tasks, has one file for its views and one for its forms.
+// The files of the pages begin with their tab: overview, shares, places, activity, settings or setup. Package form processes
+// the forms, and package login keeps the sessions.
 //
 // An open share page asks other appliances only after a change. Its state comes from the last reports. A live update lists
 // restore points and files again only if a run has ended, or a local snapshot or the state of a copy has changed.
