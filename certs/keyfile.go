@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"btrmesh/internal/durable"
 )
 
 // Errors returned by [LoadIdentity], wrapped with details or a suggested fix.
@@ -166,13 +168,5 @@ func storeNew(path string, text []byte) error {
 	if err == nil {
 		err = os.Link(f.Name(), path)
 	}
-	return errors.Join(err, os.Remove(f.Name()), syncDir(dir))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(err, os.Remove(f.Name()), durable.SyncDir(dir))
 }

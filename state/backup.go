@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"btrmesh/internal/durable"
 )
 
 // Backup returns a consistent copy of all mirrored entries as one file.
@@ -81,4 +83,4 @@ func ReadBackup(file []byte) (b Backup, err error) {
 
 // Restore installs the backup as the mirror at path. A new store opened with this mirror restores
 // itself from it and rewrites the file without the key.
-func (b Backup) Restore(path string) error { return replaceFile(path, b.file) }
+func (b Backup) Restore(path string) error { return durable.WriteFile(path, b.file, 0o600) }

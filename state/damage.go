@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"btrmesh/internal/durable"
 )
 
 // DamagedError lists the corrupt files of a store.
@@ -63,7 +65,7 @@ func (e *DamagedError) setAside() error {
 	for name := range e.Files {
 		if filepath.Ext(name) != logExt {
 			_ = os.Remove(filepath.Join(e.Dir, ballastName)) // do not keep its space allocated
-			return errors.Join(os.Rename(e.Dir, e.Aside), syncDir(filepath.Dir(e.Dir)))
+			return errors.Join(os.Rename(e.Dir, e.Aside), durable.SyncDir(filepath.Dir(e.Dir)))
 		}
 	}
 	if err = errors.Join(err, os.Mkdir(e.Aside, 0o700)); err != nil {
@@ -72,5 +74,5 @@ func (e *DamagedError) setAside() error {
 	for _, log := range slices.Backward(logs) { // newest first, so that a crash leaves no gap
 		err = errors.Join(err, os.Rename(log, filepath.Join(e.Aside, filepath.Base(log))))
 	}
-	return errors.Join(err, syncDir(e.Aside), syncDir(e.Dir), syncDir(filepath.Dir(e.Dir)))
+	return errors.Join(err, durable.SyncDir(e.Aside), durable.SyncDir(e.Dir), durable.SyncDir(filepath.Dir(e.Dir)))
 }

@@ -9,6 +9,8 @@ import (
 	"syscall"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"btrmesh/internal/durable"
 )
 
 // prepareDir creates dir if needed and moves damaged files aside. It releases its lock on return,
@@ -38,7 +40,7 @@ func makeDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(dir))
+	return durable.SyncDir(filepath.Dir(dir))
 }
 
 // removeUnused removes Badger's value log and key registry. They hold no data, since values are
@@ -51,14 +53,6 @@ func removeUnused(dir string) error {
 		}
 	}
 	return err
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // lockDir prevents Badger from opening dir until unlockDir is called. It returns a
@@ -88,25 +82,4 @@ func lockHolder(dir string) (pid int) {
 	text, _ := os.ReadFile(filepath.Join(dir, "LOCK"))
 	_, _ = fmt.Sscan(string(text), &pid)
 	return pid
-}
-
-// replaceFile atomically and durably writes content to path.
-func replaceFile(path string, content []byte) (err error) {
-	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(file.Name()) // report the original error
-		}
-	}()
-	_, err = file.Write(content)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	if err = os.Rename(file.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"btrmesh/internal/durable"
 )
 
 // schema is the version of the layout described in keys.go and value.go. Increase it, and add
@@ -151,7 +153,7 @@ func copyStore(dst, src string) error {
 	if err := copyStoreFiles(partial, src); err != nil {
 		return errors.Join(err, os.RemoveAll(partial))
 	}
-	return errors.Join(os.RemoveAll(dst), os.Rename(partial, dst), syncDir(filepath.Dir(dst)))
+	return errors.Join(os.RemoveAll(dst), os.Rename(partial, dst), durable.SyncDir(filepath.Dir(dst)))
 }
 
 func copyStoreFiles(dst, src string) error {
@@ -167,7 +169,7 @@ func copyStoreFiles(dst, src string) error {
 		if err != nil {
 			return err
 		}
-		if err := replaceFile(filepath.Join(dst, file.Name()), content); err != nil {
+		if err := durable.WriteFile(filepath.Join(dst, file.Name()), content, 0o600); err != nil {
 			return err
 		}
 	}

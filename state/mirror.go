@@ -14,6 +14,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/durable"
 )
 
 // Restored counts the entries restored from a mirror. It is zero if no restore was needed.
@@ -58,7 +59,7 @@ func (s *Store) UseMirror(path string, m *Mended) error {
 	if d, ok := errors.AsType[*DamagedError](err); ok {
 		m.Damage = append(m.Damage, d)
 		d.Aside = asideName(path)
-		err = errors.Join(os.Rename(path, d.Aside), syncDir(filepath.Dir(path)))
+		err = errors.Join(os.Rename(path, d.Aside), durable.SyncDir(filepath.Dir(path)))
 	}
 	if err == nil && len(values) > 0 {
 		m.Restored, err = s.restoreIfOutdated(values)

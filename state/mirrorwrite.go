@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"btrmesh/internal/durable"
 )
 
 // mirrorDelay is how long the mirror may lack a change that nobody waits for.
@@ -38,7 +40,7 @@ func (s *Store) FlushMirror() {
 	}
 	text, err := s.Backup(nil)
 	if err == nil {
-		err = replaceFile(s.mirror.path, text)
+		err = durable.WriteFile(s.mirror.path, text, 0o600)
 	}
 	if err != nil {
 		s.log.Error("state not mirrored", "err", err)

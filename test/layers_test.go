@@ -75,6 +75,7 @@ var identifiers = map[string]map[string][]string{
 // owners confines each of these libraries to the folders that wrap it. Test support may use all of them.
 var owners = map[string][]string{
 	"github.com/quic-go/quic-go":         {"stream"},
+	"github.com/google/renameio/v2":      {"internal/durable"},
 	"github.com/hashicorp/mdns":          {"mesh/cluster/discover"},
 	"github.com/hashicorp/memberlist":    {"mesh/cluster/gossip"},
 	"github.com/dgraph-io/badger/v4":     {"state"},

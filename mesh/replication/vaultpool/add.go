@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/durable"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
@@ -316,7 +317,7 @@ func (s *Set) stage(req Request) (dir string, err error) {
 	if err := writeSecrets(dir, req); err != nil {
 		return "", err
 	}
-	return dir, errors.Join(syncDir(s.Dir), syncDir(filepath.Dir(s.Dir)))
+	return dir, errors.Join(durable.SyncDir(s.Dir), durable.SyncDir(filepath.Dir(s.Dir)))
 }
 
 func writeSecrets(dir string, req Request) error {
@@ -360,7 +361,7 @@ func (s *Set) publish(ctx context.Context, name, staging string, state State) (*
 	if err := os.Rename(staging, s.dirOf(name)); err != nil {
 		return nil, err
 	}
-	if err := syncDir(s.Dir); err != nil {
+	if err := durable.SyncDir(s.Dir); err != nil {
 		return nil, err
 	}
 	return s.activate(name)

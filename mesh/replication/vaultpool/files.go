@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"btrmesh/internal/durable"
 )
 
 // The files and directories of a vault on this appliance.
@@ -19,42 +21,19 @@ const (
 	recordsDir      = "records"
 	cacheDir        = "cache"
 
-	tempPrefix = "." // of a file that is being written
+	tempPrefix = "." // of a file that is being written; see durable.WriteFile
 	dirMode    = 0o700
 )
 
 // writeFile replaces a file atomically and durably. Only root can read it.
-func writeFile(path string, content []byte) error {
-	dir := filepath.Dir(path)
-	temp, err := os.CreateTemp(dir, tempPrefix)
-	if err != nil {
-		return err
-	}
-	_, err = temp.Write(content)
-	err = errors.Join(err, temp.Sync(), temp.Close())
-	if err == nil {
-		err = os.Rename(temp.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(temp.Name()))
-	}
-	return syncDir(dir)
-}
+func writeFile(path string, content []byte) error { return durable.WriteFile(path, content, 0o600) }
 
 // removeFile deletes a file durably, if it exists.
 func removeFile(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return durable.SyncDir(filepath.Dir(path))
 }
 
 func writeJSON[T any](path string, value T) error {

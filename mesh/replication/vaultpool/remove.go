@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"btrmesh/internal/durable"
 	"btrmesh/internal/fail"
 )
 
@@ -31,7 +32,7 @@ func (s *Set) forget(ctx context.Context, name string) error {
 	if err := os.Rename(s.dirOf(name), doomed); err != nil {
 		return err
 	}
-	return errors.Join(syncDir(s.Dir), os.RemoveAll(doomed))
+	return errors.Join(durable.SyncDir(s.Dir), os.RemoveAll(doomed))
 }
 
 // deactivate closes an idle vault and takes it out of the set.
