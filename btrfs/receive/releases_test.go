@@ -50,7 +50,7 @@ func compareJSONFields[T Sidecar | Promotion](t *testing.T, file []byte, decoded
 }
 
 func TestReleased_SidecarAndCheckpoint(t *testing.T) {
-	for _, release := range []string{"999400e", "07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
+	for _, release := range []string{"999400e", "07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7", "e39943f6"} {
 		t.Run(release, func(t *testing.T) {
 			dir := openRelease(t, release)
 			sidecar, err := readSidecar(dir)
@@ -75,7 +75,7 @@ func TestReleased_SidecarAndCheckpoint(t *testing.T) {
 }
 
 func TestReleased_Promotion(t *testing.T) {
-	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
+	for _, release := range []string{"07e4518", "eca60df", "829dfe29", "09c29e16", "6018cfc7", "e39943f6"} {
 		t.Run(release, func(t *testing.T) {
 			dir := openRelease(t, release)
 			var promotion Promotion
@@ -93,6 +93,7 @@ func TestReleased_Sources(t *testing.T) {
 		"829dfe29": "2W1GZTBAGAWYV7J4HG39JQ1RPHWD9GQ97RMAWREJC58TCD99P4F0XT",
 		"09c29e16": "QK6BZDHE8ZZF34J85TVNJ5AVC6TMKFHDTPFGT6Q3FTR4HDR24SY0NN",
 		"6018cfc7": "JFYH07QQEKAF8190ZTKWH1093QM0ZT23Z57JHA9GP7A9FEZ7SNSGK4",
+		"e39943f6": "CF0H5H5R63NH3AB5QRG9JRZ4BRP6FJB8V156XJ3WM8A4M50RCXTGPH",
 	} {
 		dir := openRelease(t, release)
 		sidecar, err := readSidecar(dir)
@@ -106,5 +107,12 @@ func TestReleased_Sources(t *testing.T) {
 		if got := currentSource(sources, sidecar.Source); got != successor {
 			t.Errorf("%s: the replica belongs to %s, want %s", release, got, successor)
 		}
+	}
+}
+
+func TestReleased_PinsFileHasOnlyCopies(t *testing.T) {
+	pins, err := ParsePinsFile("tank", readReleased(t, openRelease(t, "e39943f6"), PinsFile))
+	if err != nil || len(pins) > 0 {
+		t.Errorf("got %v, %v", pins, err)
 	}
 }

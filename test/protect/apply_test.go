@@ -115,7 +115,7 @@ func TestExport_OmitsAwayWhenOff(t *testing.T) {
 //
 //test:full
 func TestApply_ExportOfRelease(t *testing.T) {
-	for _, release := range []string{"eca60df", "829dfe29", "09c29e16", "6018cfc7"} {
+	for _, release := range []string{"eca60df", "829dfe29", "09c29e16", "6018cfc7", "e39943f6"} {
 		t.Run(release, func(t *testing.T) { applyExportOf(t, release) })
 	}
 }

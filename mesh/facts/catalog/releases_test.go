@@ -18,7 +18,8 @@ func decoded[T any](t *testing.T, text []byte) (value T) {
 }
 
 // Each fixture is the attribute user.btrmesh.record.0 of a file that a daemon of the release wrote in .btrmesh/records:
-// after a restart, a rename and a pin, and during a rollback to a snapshot that leaves files out.
+// after a restart, a rename and a pin, and during a rollback to a snapshot that leaves files out. Those of e39943f6
+// are from after an alarm, and after the rollbacks of a folder and of its share.
 func TestRecord_KeepsReleasedFields(t *testing.T) {
 	fixtures, err := filepath.Glob("testdata/releases/*/*.json")
 	if err != nil || len(fixtures) == 0 {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -45,6 +46,8 @@ func TestParse_ReleaseFixtures(t *testing.T) {
 			BasePath: "/btrmesh",
 		},
 	}
+	withHooks := withWeb
+	withHooks.HookTimeout = 10 * time.Minute
 	for release, withExamples := range map[string]conf.Config{
 		"999400e": {Name: "nas-a", Port: 7945, NoDiscovery: true, Pools: pools},
 		"07e4518": {Name: "nas-a", Port: 7945, Pools: pools, MetricsListen: "127.0.0.1:9745", Alerts: alert.Config{
@@ -56,6 +59,7 @@ func TestParse_ReleaseFixtures(t *testing.T) {
 		"829dfe29": withWeb,
 		"09c29e16": withWeb,
 		"6018cfc7": withWeb,
+		"e39943f6": withHooks,
 	} {
 		content, err := os.ReadFile("testdata/" + release + ".toml")
 		if err != nil {
