@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/durable"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -204,7 +205,7 @@ func runMetrics(s *session) error {
 	case err != nil:
 		return err
 	case s.text(flagWrite) != "":
-		return writeAtomic(s.text(flagWrite), []byte(runtimeMetric.ReplaceAllString(a.Value, "")), 0o644)
+		return durable.WriteFile(s.text(flagWrite), []byte(runtimeMetric.ReplaceAllString(a.Value, "")), 0o644)
 	case s.json:
 		return s.raw(a.Raw)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/durable"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/problem"
@@ -94,7 +95,7 @@ func writeConfigName(path, name string) error {
 	if c, err := conf.Parse(path, content); err != nil || c.Name != name {
 		return problem.Usage("%s sets an empty name. Fill it in or remove that line.", path)
 	}
-	return writeAtomic(path, content, 0o600)
+	return durable.WriteFile(path, content, 0o600)
 }
 
 func stateCommand() command {
@@ -158,7 +159,7 @@ func runStateBackup(s *session) error {
 	if err := container.CheckPersistent(file); err != nil {
 		return fail.NotPersistent("the backup", file, err)
 	}
-	if err := writeAtomic(file, content, 0o600); err != nil {
+	if err := durable.WriteFile(file, content, 0o600); err != nil {
 		return fmt.Errorf("write the backup: %w", err)
 	}
 	lines := []string{fmt.Sprintf("✓ %s holds members, grants, tasks and settings, %s.", file,
@@ -170,22 +171,6 @@ func runStateBackup(s *session) error {
 			"  To restore on another disk, keep a copy of identity.key, too, or use --with-key.")
 	}
 	return s.printResult("state.backup", backupResult{File: file, Bytes: len(content), WithKey: key}, lines...)
-}
-
-// writeAtomic atomically creates or replaces a file.
-func writeAtomic(path string, content []byte, mode os.FileMode) error {
-	f, err := os.CreateTemp(filepath.Dir(path), ".btrmesh-*")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // the first error is more useful
-	}
-	return err
 }
 
 // restoreResult is the JSON output of state restore.
