@@ -42,10 +42,10 @@ func TestLayers_OnePackageDecidesWhatIsLost(t *testing.T) {
 		`account = loss.Account{}`:           false,
 	})
 	isView := func(pkg string) bool { return pkg == "mesh/text/apiview" }
-	shown := fills("control", "HistoryChange", "ShareHistory", "PlaceChange", "Period", "Pruning", "PrunedSnapshots")
+	shown := fills("control", "HistoryChange", "ShareHistory", "PlaceChange", "Period")
 	shown.enforce(t, isView, "describes a loss without a loss.Account", map[string]bool{
-		`_ = &control.Pruning{Source: 1}`:         true,
+		`_ = &control.Period{Snapshots: 1}`:       true,
 		`new(control.PlaceChange).Unknown = true`: true,
-		`_ = new(control.Pruning).Source`:         false,
+		`_ = new(control.Period).Snapshots`:       false,
 	})
 }

@@ -237,10 +237,6 @@ func runAlertTest(s *session) error {
 		})
 	}
 	return ask(s, control.RouteAlertTest, control.None{}, func(ways []string) []string {
-		if len(ways) == 0 { // only an older daemon treats this as a success
-			return []string{"No alerts are configured. " +
-				"Set command, webhook or mail under [alerts], then run: sudo systemctl restart btrmesh"}
-		}
 		return []string{"✓ a test message was sent by " + strings.Join(ways, ", ") + "."}
 	})
 }

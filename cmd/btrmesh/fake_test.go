@@ -16,7 +16,6 @@ import (
 // fake is a daemon with canned responses that describe a sample mesh as seen by nas-a. Names that begin with
 // "row-" select an error from errorRow.
 type fake struct {
-	isOld  atomic.Bool  // it answered the last request for a run as release eca60df does
 	clock  atomic.Int64 // Unix seconds
 	access control.Access
 }

@@ -65,9 +65,6 @@ func (f *fake) tasks(_ context.Context, r control.TasksRequest) ([]control.Task,
 	if r.Enabled {
 		return pacedTasks(), nil
 	}
-	if f.isOld.Load() {
-		return tasksOfOldDaemon(), nil
-	}
 	return sampleTasks(), nil
 }
 
@@ -239,7 +236,6 @@ func at(hour int) time.Time { return time.Date(2026, 11, 23, hour, 0, 0, 0, time
 // Each sample task gets one of the run numbers above, in order.
 func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, error) {
 	if started, isNested := nestedRuns(r.Task); isNested {
-		f.isOld.Store(started.Nested == nil)
 		return started, nil
 	}
 	special := map[string]uint64{

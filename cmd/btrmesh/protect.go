@@ -102,7 +102,7 @@ func (s *session) showSheets(vaults []control.VaultChange) error {
 // confirmProtect shows the preview. If the change stops tasks or deletes snapshots, a plain yes is not enough.
 func (s *session) confirmProtect(p control.Protected) error {
 	preview := append([]string{"This will " + p.Plan.Would + ":"}, factLines(s.Protected(p))...)
-	if len(p.Archived) > 0 || p.Prunes.MayDelete() {
+	if len(p.Archived) > 0 || p.History.Pruning().MayDelete() {
 		return s.confirm("policy", p.Policy.Name, preview...)
 	}
 	return s.agree(preview)

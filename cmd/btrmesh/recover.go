@@ -100,7 +100,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 		return s.unsearched(a.Value.Gaps)
 	}
 	if s.interactive() && !s.has(flagYes) {
-		if err := s.agree([]string{"This carries out the plan on " + a.Appliance + "."}, a.Appliance); err != nil {
+		if err := s.agree([]string{"This carries out the plan on " + a.Appliance + "."}); err != nil {
 			return err
 		}
 	}
@@ -144,7 +144,7 @@ func (s *session) recoveryResult(plan control.RecoveryPlan, done control.Operati
 	return s.withWarnings(result, seq.Filter(warningsOf(done), func(warning string) bool { return !slices.Contains(plan.Warnings, warning) }))
 }
 
-// warningsOf returns the warnings of a restore or recovery. A daemon of an earlier release has joined them into one.
+// warningsOf returns the warnings of an operation. Only a restore or recovery has a list of them.
 func warningsOf(done control.Operation) []string {
 	switch {
 	case done.WarningList != nil:

@@ -27,10 +27,10 @@ func TestRecoveryResult_Warnings(t *testing.T) {
 		done     control.Operation
 		want     []string
 	}{
-		"terminal":     {true, done, []string{result, "  warning: " + full, "  warning: " + lost}},
-		"no warning":   {true, control.Operation{}, []string{result}},
-		"older daemon": {true, control.Operation{Warning: full}, []string{result, "  warning: " + full}},
-		"pipe":         {false, done, []string{result + " Warning: " + done.Warning + "; " + newer}},
+		"terminal":   {true, done, []string{result, "  warning: " + full, "  warning: " + lost}},
+		"no warning": {true, control.Operation{}, []string{result}},
+		"no list":    {true, control.Operation{Warning: full}, []string{result, "  warning: " + full}},
+		"pipe":       {false, done, []string{result + " Warning: " + done.Warning + "; " + newer}},
 	} {
 		s := &session{out: screen{terminal: c.terminal}}
 		if got := s.recoveryResult(plan, c.done); !slices.Equal(got, c.want) {

@@ -2,17 +2,13 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"text/template"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
-	"btrmesh/internal/problem"
 )
 
 const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent -update"
@@ -21,8 +17,6 @@ const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent 
 //
 //test:full
 func TestReference_IsCurrent(t *testing.T) {
-	api := surface{}
-	api.addAPI(t)
 	data := struct{ About, GlobalFlags, Arguments, Commands, Settings, Sample, Exits, Routes, Errors string }{
 		About:       appDetails,
 		GlobalFlags: flagsMarkdown(describeFlags(globalFlags())),
@@ -30,9 +24,9 @@ func TestReference_IsCurrent(t *testing.T) {
 		Commands:    commandsMarkdown(),
 		Settings:    settingRows(t),
 		Sample:      readText(t, "assets/config.toml"),
-		Exits:       exitRows(t, api),
-		Routes:      routeRows(t, api),
-		Errors:      errorRows(t, api),
+		Exits:       exitRows(t),
+		Routes:      routeRows(t),
+		Errors:      errorRows(t),
 	}
 	for _, page := range template.Must(template.ParseGlob("testdata/reference/*.tmpl")).Templates() {
 		var want strings.Builder
@@ -59,18 +53,6 @@ func readText(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	return string(content)
-}
-
-// matching returns the first submatch of pattern in each line of s that it matches, sorted by line.
-func (s surface) matching(pattern string) []string {
-	re := regexp.MustCompile(pattern)
-	var found []string
-	for _, line := range slices.Sorted(maps.Keys(s)) {
-		if m := re.FindStringSubmatch(line); m != nil {
-			found = append(found, m[1])
-		}
-	}
-	return found
 }
 
 func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
@@ -118,48 +100,5 @@ func settingRows(t *testing.T) string {
 			t.Errorf("settingDocs lacks %s", key)
 		}
 		return tableRow(codeSpan(key), doc.byDefault, doc.meaning)
-	}), "")
-}
-
-func exitRows(t *testing.T, api surface) string {
-	t.Helper()
-	var rows strings.Builder
-	for _, e := range exitCodes {
-		rows.WriteString(tableRow(fmt.Sprint(e.code), e.meaning))
-	}
-	if all := api.matching(`^exit (\d+)`); len(all) != len(exitCodes) {
-		t.Errorf("exitCodes has %d entries for the codes %v", len(exitCodes), all)
-	}
-	return rows.String()
-}
-
-func routeRows(t *testing.T, api surface) string {
-	t.Helper()
-	roles := map[string]string{"Read": "read", "Change": "admin"}
-	route := regexp.MustCompile(`\{"(\w+)", "(\S+)", (\w+), "(\S+)"\}`) // addAPI checks that every route has this form
-	var rows strings.Builder
-	for _, m := range route.FindAllStringSubmatch(readText(t, "../../mesh/core/control/routes.go"), -1) {
-		method, path, access, kind := m[1], m[2], m[3], m[4]
-		parameter := `^request ` + regexp.QuoteMeta(kind) + ` \.(\w+) `
-		if method == "GET" {
-			parameter = `^query ` + regexp.QuoteMeta(kind) + ` (\w+) `
-		}
-		parameters := strings.Join(each(api.matching(parameter), codeSpan), ", ")
-		rows.WriteString(tableRow(codeSpan(method+" "+path), roles[access], codeSpan(kind), parameters))
-	}
-	return rows.String()
-}
-
-// errorRows takes the meaning of each error code from the comment on its constant.
-func errorRows(t *testing.T, api surface) string {
-	t.Helper()
-	source := readText(t, "../../internal/problem/code.go")
-	return strings.Join(each(api.matching(`^error (\w+)`), func(code string) string {
-		comment := regexp.MustCompile(`"` + code + `" +// (.+)`).FindStringSubmatch(source)
-		if comment == nil {
-			t.Fatalf("error code %s has no comment in code.go", code)
-		}
-		e := problem.Errorf(code, "text")
-		return tableRow(codeSpan(code), fmt.Sprint(e.Exit), fmt.Sprint(e.Status()), comment[1])
 	}), "")
 }

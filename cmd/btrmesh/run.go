@@ -19,13 +19,11 @@ func runTaskRun(s *session) error {
 	if !s.has(flagWait) {
 		return ask(s, control.RouteTaskRun, req, func(r control.RunStarted) []string {
 			lines := startedLines(r)
-			if r.Nested != nil {
-				for _, inner := range *r.Nested {
-					lines = append(lines, startedLines(inner)...)
-				}
-				if req.Full && len(*r.Nested) > 0 {
-					lines = append(lines, fmt.Sprintf("--full applies only to %s. A nested task that is refused needs its own --full.", r.Task))
-				}
+			for _, inner := range r.Nested {
+				lines = append(lines, startedLines(inner)...)
+			}
+			if req.Full && len(r.Nested) > 0 {
+				lines = append(lines, fmt.Sprintf("--full applies only to %s. A nested task that is refused needs its own --full.", r.Task))
 			}
 			return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", r.Task))
 		})
@@ -34,12 +32,8 @@ func runTaskRun(s *session) error {
 	if err != nil {
 		return err
 	}
-	nested, err := s.nestedRuns(a.Value)
-	if err != nil {
-		return err
-	}
 	all := []control.RunStarted{a.Value}
-	for _, inner := range nested {
+	for _, inner := range a.Value.Nested {
 		waitsForOwnWindow := inner.Cure != "" && inner.Waiting != a.Value.Waiting
 		if !waitsForOwnWindow {
 			all = append(all, inner)

@@ -177,9 +177,8 @@ func (s *session) interactive() bool {
 	return terminal && s.err.terminal
 }
 
-// agree prints lines and asks whether to go on with a change that loses no data. It also takes any of names for a yes, because
-// earlier releases asked for them. It fails without a terminal.
-func (s *session) agree(lines []string, names ...string) error {
+// agree prints lines and asks whether to go on with a change that loses no data. It fails without a terminal.
+func (s *session) agree(lines []string) error {
 	if !s.interactive() {
 		return fail.NeedsYes(s.line.Command.Name)
 	}
@@ -190,7 +189,7 @@ func (s *session) agree(lines []string, names ...string) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(append(names, "y", "yes"), strings.ToLower(strings.TrimSpace(typed))) {
+	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(typed))) {
 		return problem.Errorf(problem.CodeNotConfirmed, "not confirmed. Nothing was changed.")
 	}
 	return nil

@@ -167,17 +167,11 @@ func stepsOfLoneAppliance(st control.Status) []string {
 
 // causeLines lists each cause with its hints, after an empty line.
 func causeLines(st control.Status) []string {
-	causes := st.Causes
-	if len(causes) == 0 { // an older daemon reports only warnings
-		for _, w := range st.Warnings {
-			causes = append(causes, control.Cause{Level: w.Level, Text: w.Text, Hints: w.Hints})
-		}
-	}
-	if len(causes) == 0 {
+	if len(st.Causes) == 0 {
 		return nil
 	}
 	lines := []string{""}
-	for _, c := range causes {
+	for _, c := range st.Causes {
 		label := c.Level
 		if c.Expected {
 			label = "pending"

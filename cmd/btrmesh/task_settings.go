@@ -134,10 +134,11 @@ func runTaskEdit(s *session) error {
 		return ask(s, control.RouteTaskEdit, req(s.dry), s.editedLines)
 	}
 	return askConfirmed(s, control.RouteTaskEdit, req, func(c control.TaskChange) error {
-		if !c.Prunes.MayDelete() {
+		pruning := c.History.Pruning()
+		if !pruning.MayDelete() {
 			return nil
 		}
-		return s.confirm("task", c.Task.Name, append([]string{say.Pruning(*c.Prunes)}, factLines(s.EditedHistory(c.History))...)...)
+		return s.confirm("task", c.Task.Name, append([]string{say.Pruning(*pruning)}, factLines(s.EditedHistory(c.History))...)...)
 	}, s.editedLines)
 }
 
@@ -147,8 +148,8 @@ func (s *session) editedLines(c control.TaskChange) []string {
 	}
 	parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text })
 	lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
-	if c.Prunes != nil && s.Owner == "" {
-		lines = append(lines, "  "+say.Pruning(*c.Prunes))
+	if pruning := c.History.Pruning(); pruning != nil && s.Owner == "" {
+		lines = append(lines, "  "+say.Pruning(*pruning))
 	}
 	if say.ConcernsHistory(c.History) {
 		lines = append(lines, factLines(s.EditedHistory(c.History))...)

@@ -83,10 +83,7 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 	for _, p := range t.parts {
 		content, found := t.contents[p]
 		switch {
-		case p.Tentative && !empty[p.Path]:
-			if !t.reportsStubs(result.holders) {
-				warnings = append(warnings, p.omission())
-			}
+		case p.Tentative && !empty[p.Path]: // it did not exist at the time
 		case found:
 			inner, err := content.fetch(ctx, shiftedSink{archive, shift{here: p.Path, there: "."}}, ctx.Err, nil)
 			if err != nil {

@@ -197,9 +197,7 @@ func (h *history) keysIn(ctx context.Context, at *holder, s *snapshot, paths []s
 			return nil
 		}
 		for _, m := range page {
-			if q.InScope(m.Entry.Path) {
-				keys[m.Entry.Path] = keyOf(m)
-			}
+			keys[m.Entry.Path] = keyOf(m)
 			q.Range.After = m.Entry.Path
 		}
 		if len(page) < q.Limit {

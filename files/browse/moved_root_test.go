@@ -3,7 +3,6 @@
 package browse
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -141,28 +140,5 @@ func TestList_CallsNothingMovedInACopyOfTheShare(t *testing.T) {
 	l.disk.shell("mv share old; btrfs subvolume create share; cp -a old/inbox old/kept share; cp -a old/album share/Italy")
 	if got := l.fatesIn(0); got != "album" {
 		t.Errorf("got %s", got)
-	}
-}
-
-// releasedStore answers as a member that knows neither IDs nor words.
-type releasedStore struct{ Store }
-
-func (s releasedStore) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
-	return s.Store.Search(ctx, SearchQuery{Snapshots: q.Snapshots, Range: q.Range, Pattern: q.Pattern, Limit: q.Limit})
-}
-
-func TestBrowser_WorksWithAnOlderMember(t *testing.T) {
-	l := newScopeLab(t)
-	l.stores[1] = releasedStore{l.target}
-	l.shell(l.share, movedFiles)
-	l.replicate(l.target)
-	l.shell(l.share, "mv album Italy; mv inbox/y kept")
-	l.replicate(l.source, l.target)
-	if got, want := l.fatesIn(0), "album>Italy inbox/y"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	list, err := l.Find(t.Context(), fileapi.FindFiles{Path: "photos", Pattern: "y inbox", Words: true, Limit: 1})
-	if err != nil || len(list.Entries) != 1 || list.Entries[0].Path != "inbox/y" || list.Next != "" {
-		t.Errorf("found %+v, %v", list, err)
 	}
 }

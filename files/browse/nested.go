@@ -132,11 +132,6 @@ func (p *part) warnings() []string {
 	return list
 }
 
-// reportsStubs reports whether all holders name the placeholders in s. An older release does not.
-func (s selection) reportsStubs(holders []*holder) bool {
-	return !slices.ContainsFunc(holders, func(at *holder) bool { return at.copies[s.root.Snapshot].Share.IsZero() })
-}
-
 func (h *history) noteOmission(ctx context.Context, reason string) {
 	problem.NoteSilence(ctx, problem.Silence{Appliance: h.holders[0].Appliance, Pool: h.holders[0].Pool, Reason: reason})
 }

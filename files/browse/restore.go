@@ -173,10 +173,9 @@ type restoring struct {
 	lost        filetree.Losses
 	left        map[string]bool // see noteLeft; relative to the destination
 
-	stubs      map[string]bool // placeholders that no part has filled
-	knowsStubs bool            // an older release does not report them
-	skipped    Skipped
-	finished   filetree.Totals // of the subvolumes that are complete
+	stubs    map[string]bool // placeholders that no part has filled
+	skipped  Skipped
+	finished filetree.Totals // of the subvolumes that are complete
 
 	send     func(fileapi.FileRestore) error
 	status   fileapi.FileRestore
@@ -217,7 +216,6 @@ func (r *restoring) write(ctx context.Context) (err error) {
 		return err
 	}
 	r.status.Locations = locationNames(holders)
-	r.knowsStubs = r.reportsStubs(holders)
 	if err := r.checkParts(r.accept, func(p *part) bool { return r.stubs[p.Path] }); err != nil {
 		return err
 	}

@@ -104,9 +104,6 @@ func (r *restoring) warnOfMissing(ctx context.Context, p *part) {
 func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 	for _, p := range r.parts {
 		if p.Tentative && !r.stubs[p.Path] {
-			if !r.knowsStubs {
-				r.warn(p.omission())
-			}
 			continue // it did not exist at the time
 		}
 		if p.State != nesting.Found && p.HasExactPath() {

@@ -15,7 +15,7 @@ import (
 )
 
 // A restore from another appliance keeps its large files when it is interrupted. Repeating it continues them,
-// and compares each with a checksum from the holder. That needs no request that eca60df lacks.
+// and compares each with a checksum from the holder.
 
 var (
 	// errHaveData ends a read, so that the next one can start after the data that the sink has.

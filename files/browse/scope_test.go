@@ -12,16 +12,11 @@ import (
 	"btrmesh/test/support/backendtest"
 )
 
-// walkingStore cannot compare, like an older release.
+// walkingStore cannot compare.
 type walkingStore struct{ Store }
 
 func (walkingStore) Compare(context.Context, CompareQuery) ([]filetree.Spot, error) {
 	return nil, btrfs.ErrIncomparable
-}
-
-func (s walkingStore) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
-	q.Only = nil
-	return s.Store.Search(ctx, q)
 }
 
 // recordingStore remembers the paths that its searches return.
@@ -90,7 +85,7 @@ func TestScope_VaultSearchesOnlyDifferences(t *testing.T) {
 	if slices.Contains(recorded.paths, "d/same/s.txt") {
 		t.Error("a search returned a file that has never changed")
 	}
-	// The holder that has compared fails, and an older release takes over.
+	// The holder that has compared fails, and one that cannot compare takes over.
 	if got := answersOf(&faulty{Store: vault}, walkingStore{vault}); !reflect.DeepEqual(got, want) {
 		t.Errorf("after a failure, got %q\nwant %q", got, want)
 	}

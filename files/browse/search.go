@@ -21,7 +21,7 @@ func (h *history) search(ctx context.Context, snapshots []*snapshot, q SearchQue
 	query := func(store Store, origins []btrfs.UUID) ([]Match, error) {
 		own := q
 		own.Snapshots = origins
-		return searchForWords(ctx, store, own)
+		return store.Search(ctx, own)
 	}
 	for {
 		readers := map[*snapshot][]*holder{}
@@ -75,8 +75,6 @@ func (c *cursor) peek(ctx context.Context) (next *sighting, err error) {
 		if !c.exhausted {
 			c.query.Range.After = c.pending[len(c.pending)-1].Entry.Path
 		}
-		// An older release also returns the paths outside the scope.
-		c.pending = slices.DeleteFunc(c.pending, func(s sighting) bool { return !c.query.InScope(s.Entry.Path) })
 	}
 	if len(c.pending) == 0 {
 		return nil, err

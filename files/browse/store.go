@@ -60,7 +60,7 @@ type Snapshot struct {
 	Suspect bool       `cbor:"4,keyasint,omitzero"` // verification found damage that may affect it
 	Problem string     `cbor:"5,keyasint,omitzero"` // why it must not be read
 
-	// Older releases omit these fields. See model.Snapshot.
+	// See model.Snapshot.
 	Share        btrfs.UUID `cbor:"6,keyasint,omitzero"`
 	Provenance   string     `cbor:"7,keyasint,omitzero"`
 	Damaged      bool       `cbor:"8,keyasint,omitzero"`
@@ -149,11 +149,11 @@ type SearchQuery struct {
 	Pattern   string         `cbor:"3,keyasint,omitzero"` // see fileapi.FindFiles; empty matches all
 	Limit     int            `cbor:"4,keyasint"`
 
-	// Only restricts the search to some paths below Range.Dir, unless it is empty. Older releases ignore it.
+	// Only restricts the search to some paths below Range.Dir, unless it is empty.
 	Only filetree.Scope `cbor:"5,keyasint,omitempty"`
-	// Words selects paths in addition to Pattern. Older releases ignore it.
+	// Words selects paths in addition to Pattern.
 	Words Words `cbor:"6,keyasint,omitzero"`
-	// Identify asks for the ID of each match that is not a directory. Older releases ignore it.
+	// Identify asks for the ID of each match that is not a directory.
 	Identify bool `cbor:"7,keyasint,omitzero"`
 }
 
@@ -199,7 +199,7 @@ type ReadQuery struct {
 	Snapshot btrfs.UUID        `cbor:"1,keyasint"`
 	Path     string            `cbor:"2,keyasint"`
 	From     filetree.Position `cbor:"3,keyasint,omitzero"`
-	Stubs    bool              `cbor:"4,keyasint,omitzero"` // the sink is a filetree.StubSink; older releases ignore it
+	Stubs    bool              `cbor:"4,keyasint,omitzero"` // the sink is a filetree.StubSink
 }
 
 var errBadQuery = errors.New("malformed query")

@@ -1,7 +1,6 @@
 package browse
 
 import (
-	"context"
 	"path"
 	"slices"
 	"strings"
@@ -72,27 +71,4 @@ func (t term) occursIn(name string) bool {
 		name = rest
 	}
 	return false
-}
-
-// searchForWords is like Store.Search, but also works with an older release, which returns the paths without the words too.
-func searchForWords(ctx context.Context, store Store, q SearchQuery) ([]Match, error) {
-	hasWords := q.Words.matcher()
-	limit := q.Limit
-	var found []Match
-	for {
-		page, err := store.Search(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range page {
-			if hasWords(m.Entry.Path) {
-				found = append(found, m)
-			}
-			q.Range.After = m.Entry.Path
-		}
-		if len(page) < q.Limit || len(found) >= limit {
-			return found[:min(len(found), limit)], nil
-		}
-		q.Limit = maxMatches
-	}
 }

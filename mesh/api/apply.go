@@ -101,7 +101,7 @@ func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) s
 	}
 	var parts []string
 	if c.Edit != nil {
-		prunes := a.svc.View.Pruning(account, func(task string) bool { return task == c.Name })
+		prunes := a.svc.View.History(account).PruningOf(func(task string) bool { return task == c.Name })
 		for _, f := range editFacts(*c.Edit, prunes) {
 			parts = append(parts, f.Name+" "+f.Text)
 		}
@@ -127,7 +127,7 @@ func (a *API) describeAppliedPolicy(c manifest.PolicyChange, account loss.Accoun
 	for _, e := range c.Edits {
 		isEdited[e.Task.Name] = true
 	}
-	if prunes := a.svc.View.Pruning(account, func(task string) bool { return isEdited[task] }); prunes.MayDelete() {
+	if prunes := a.svc.View.History(account).PruningOf(func(task string) bool { return isEdited[task] }); prunes.MayDelete() {
 		text += ". " + say.Pruning(*prunes)
 	}
 	return text

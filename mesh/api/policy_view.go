@@ -58,7 +58,7 @@ func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Pa
 	shown := control.PolicyChange{
 		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Accepted: a.sortedNames(c.Accepted), Placed: a.showPlaced(c.Placed),
 		Archived: c.Archived, Plan: dryRun, Caveats: append(unmetWarnings(c), leftOut.caveats...),
-		Ignored: leftOut.files, Prunes: a.svc.View.Pruning(c.Loss, apiview.AllTasks), History: a.svc.View.History(c.Loss),
+		Ignored: leftOut.files, History: a.svc.View.History(c.Loss),
 	}
 	a.addLoads(&shown, c)
 	if dryRun != nil {

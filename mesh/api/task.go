@@ -78,12 +78,11 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 		return control.TaskChange{}, err
 	}
 	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
-	change.Prunes = a.svc.View.Pruning(edited.Loss, apiview.AllTasks)
 	change.History = a.svc.View.History(edited.Loss)
 	change.Caveats = append(unmetByTask(t, patch.Apply(control.TaskSettings{})), bound...)
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
-		change.Plan.Facts = editFacts(edited, change.Prunes)
+		change.Plan.Facts = editFacts(edited, change.History.Pruning())
 		if say.ConcernsHistory(change.History) {
 			change.Plan.Facts = append(change.Plan.Facts, a.style().EditedHistory(change.History)...)
 		}
@@ -201,12 +200,10 @@ func (a *API) RunTask(ctx context.Context, req control.RunTask) (control.RunStar
 	if err != nil {
 		return control.RunStarted{}, err
 	}
-	nested := []control.RunStarted{}
-	for _, inner := range requests[1:] {
-		nested = append(nested, describeRunRequest(inner))
-	}
 	started := describeRunRequest(requests[0])
-	started.Nested = &nested
+	for _, inner := range requests[1:] {
+		started.Nested = append(started.Nested, describeRunRequest(inner))
+	}
 	return started, nil
 }
 

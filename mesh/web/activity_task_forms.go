@@ -80,7 +80,7 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form.Form, error)
 				return nothingChanges(), err
 			}
 			leftOut := append(say.IgnoredFiles(change.Ignored, l.Amount), say.Warnings(change.Caveats)...)
-			facts := l.changeFacts(change.History, change.Prunes)
+			facts := l.changeFacts(change.History)
 			if change.History == nil {
 				facts = l.retentionFacts(settings.settings(), t.LocalOnly)
 			}
@@ -91,7 +91,7 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form.Form, error)
 		},
 		Warn: func(ctx context.Context) ([]string, error) {
 			change, err := edit(ctx, dryRun)
-			return s.locale().pruningWarnings(change.Prunes), err
+			return s.locale().pruningWarnings(change.History.Pruning()), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := edit(ctx, control.Dry{})

@@ -214,8 +214,8 @@ func (l locale) policyScope(p control.Policy) string {
 
 // policyLosses describes the effects of an edit that need confirmation.
 func (s *Server) policyLosses(change control.PolicyChange) []string {
-	pruning := s.locale().pruningWarnings(change.Prunes)
-	change.Prunes = nil
+	pruning := s.locale().pruningWarnings(change.History.Pruning())
+	change.History = nil
 	return append(say.PolicyLosses(change), pruning...)
 }
 

@@ -31,7 +31,7 @@ func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fac
 		return nil
 	}
 	effects := l.policyEffects(control.Policy{}, change)
-	changes := l.changeFacts(change.History, change.Prunes)
+	changes := l.changeFacts(change.History)
 	if onlySettings := len(changes) > 0 && len(change.Placed)+len(change.Archived) == 0; onlySettings {
 		return slices.Concat(changes, effects, vaultIntervalFacts(p.To, p.TaskSettings))
 	}
@@ -46,7 +46,7 @@ func (l locale) describePolicyEdit(before control.Policy, change control.PolicyC
 		facts = append(facts, l.protectsFact(after))
 	}
 	facts = append(facts, l.changedRules(before, after, change.History == nil)...)
-	facts = slices.Concat(facts, l.changeFacts(change.History, change.Prunes), l.policyEffects(before, change),
+	facts = slices.Concat(facts, l.changeFacts(change.History), l.policyEffects(before, change),
 		newFacts(skippedFacts(before), skippedFacts(after)),
 		newFacts(vaultIntervalFacts(before.To, before.TaskSettings), vaultIntervalFacts(after.To, after.TaskSettings)))
 	if len(facts) == 0 {

@@ -61,7 +61,7 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 		},
 		Warn: func(ctx context.Context) ([]string, error) {
 			change, err := protect(ctx, dryRun)
-			return s.locale().pruningWarnings(change.Prunes), err
+			return s.locale().pruningWarnings(change.History.Pruning()), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := protect(ctx, control.Dry{})

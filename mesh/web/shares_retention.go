@@ -47,7 +47,7 @@ func (l locale) outlook(policy string, settings task.Settings) string {
 }
 
 // changeFacts describes an edit of settings: what changes in each place, and which restore points that deletes.
-func (l locale) changeFacts(h *control.HistoryChange, p *control.Pruning) []control.Fact {
+func (l locale) changeFacts(h *control.HistoryChange) []control.Fact {
 	facts := l.historyFacts(l.EditedHistory(h))
 	lost := l.historyFacts(l.LostHistory(h))
 	for i, f := range facts {
@@ -55,7 +55,7 @@ func (l locale) changeFacts(h *control.HistoryChange, p *control.Pruning) []cont
 			facts[i].Name = "in " + f.Name // a page would capitalise the name itself
 		}
 	}
-	return slices.Concat(l.roomFacts(h), facts, l.pruningFacts(p))
+	return slices.Concat(l.roomFacts(h), facts, l.pruningFacts(h.Pruning()))
 }
 
 // roomFacts says whether the thinning of each full place was measured to be enough. h may be nil.
@@ -92,19 +92,21 @@ func (l locale) lostHistory(h *control.HistoryChange) []string {
 	return say.Texts(l.historyFacts(l.DeletedHistory(h)))
 }
 
+// maxPrunedPoints limits the restore points that pruningFacts names.
+const maxPrunedPoints = 100
+
 // pruningFacts names the restore points that a change of retention deletes. p may be nil.
 func (l locale) pruningFacts(p *control.Pruning) []control.Fact {
 	if !p.MayDelete() {
 		return nil
 	}
 	facts := []control.Fact{{Name: "deleted", Text: l.pruningTotal(*p)}}
-	if p.Listed == nil {
-		return facts
-	}
+	oldest := slices.SortedStableFunc(slices.Values(p.Snapshots), func(a, b control.PrunedSnapshot) int { return a.TakenAt.Compare(b.TakenAt) })
+	oldest = oldest[:min(len(oldest), maxPrunedPoints)]
 	var places []string
 	times := map[string][]time.Time{}
-	for _, s := range p.Listed.Oldest {
-		place := s.Share + " on " + l.Place(s.Appliance, s.Pool)
+	for _, s := range oldest {
+		place := s.Share + " on " + l.Target(s.Place)
 		if times[place] == nil {
 			places = append(places, place)
 		}
@@ -114,7 +116,7 @@ func (l locale) pruningFacts(p *control.Pruning) []control.Fact {
 	for _, place := range places {
 		facts = append(facts, control.Fact{Text: place + ": " + l.someTimes(times[place])})
 	}
-	if more := p.Source + orZero(p.Target) - int64(len(p.Listed.Oldest)); more > 0 {
+	if more := int64(len(p.Snapshots) - len(oldest)); more > 0 {
 		facts = append(facts, control.Fact{Text: "These are the oldest. There are " + l.Number(more) + " more."})
 	}
 	return facts
@@ -137,10 +139,10 @@ func (l locale) pruningTotal(p control.Pruning) string {
 	if p.Source > 0 {
 		places = append(places, l.Count(p.Source, "restore point")+" on this appliance")
 	}
-	if p.Target == nil {
+	if p.IsIncomplete {
 		places = append(places, "an unknown number of restore points in a copy that cannot be reached")
-	} else if *p.Target > 0 {
-		places = append(places, l.Count(*p.Target, "restore point")+" in the copies")
+	} else if p.Target > 0 {
+		places = append(places, l.Count(p.Target, "restore point")+" in the copies")
 	}
 	return say.Capital(strings.Join(places, " and "))
 }

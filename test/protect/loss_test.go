@@ -48,7 +48,7 @@ func TestPreview_CallsAnUnpluggedDiskUnknown(t *testing.T) {
 		a.Check(err)
 		wantWords(t, textOf(would.Plan), "may delete an unknown number")
 		text := textOf(would.Plan)
-		if would.Prunes.Target != nil || strings.Contains(text, "no existing") || strings.Contains(text, "Nothing is") {
+		if !would.History.Pruning().IsIncomplete || strings.Contains(text, "no existing") || strings.Contains(text, "Nothing is") {
 			t.Errorf("the preview takes the disk for empty:\n%s", text)
 		}
 	})
@@ -64,7 +64,7 @@ func TestPreview_OmitsSnapshotsThatHaveAlreadyExpired(t *testing.T) {
 			addVersions(a, version)
 			would, err := a.Protect(a.Ctx(), req)
 			a.Check(err)
-			if would.Prunes.MayDelete() {
+			if would.History.Pruning().MayDelete() {
 				t.Errorf("after version %s, the edit deletes nothing, but its preview is:\n%s", version, textOf(would.Plan))
 			}
 		}

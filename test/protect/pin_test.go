@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/meshtest"
@@ -72,15 +73,16 @@ func TestEditTask_CountsSnapshotsToDelete(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.EditEachMinute(1, 5)
 		req := control.EditTask{Task: task, Set: []byte(`{"keep_source":1,"keep_target":"1"}`), Dry: control.Dry{DryRun: true}}
-		if got := say.Pruning(*a.Edit(req).Prunes); !strings.Contains(got, "1 snapshot on the source and 5 snapshots on the target") {
+		if got := say.Pruning(*a.Edit(req).History.Pruning()); !strings.Contains(got, "1 snapshot on the source and 5 snapshots on the target") {
 			f.T.Error(got)
 		}
-		listed := a.Edit(req).Prunes.Listed.Oldest
-		if len(listed) != 6 || listed[0].Appliance != "nas-b" || listed[0].Share != "photos" || !listed[0].TakenAt.Before(listed[5].TakenAt) {
+		listed := a.Edit(req).History.Pruning().Snapshots
+		onTarget := seq.Filter(listed, func(s control.PrunedSnapshot) bool { return s.Place == "nas-b:tank" })
+		if len(listed) != 6 || len(onTarget) != 5 || onTarget[0].Share != "photos" || !onTarget[0].TakenAt.Before(onTarget[4].TakenAt) {
 			f.T.Errorf("listed %+v", listed)
 		}
 		b.Halt()
-		if got := say.Pruning(*a.Edit(req).Prunes); !strings.Contains(got, "unknown number") {
+		if got := say.Pruning(*a.Edit(req).History.Pruning()); !strings.Contains(got, "unknown number") {
 			f.T.Error(got)
 		}
 		b.Start()

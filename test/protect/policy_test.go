@@ -91,7 +91,7 @@ func TestPolicy_EditCountsSnapshotsOfAllTasks(t *testing.T) {
 		})
 		a.Check(err)
 		// Both tasks hold the same snapshot on the source.
-		if got := say.Pruning(*change.Prunes); !strings.Contains(got, "1 snapshot on the source and 4 snapshots on the target") {
+		if got := say.Pruning(*change.History.Pruning()); !strings.Contains(got, "1 snapshot on the source and 4 snapshots on the target") {
 			f.T.Error(got)
 		}
 	})

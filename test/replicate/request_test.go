@@ -22,7 +22,7 @@ func requestTree(m *meshtest.Member) []control.RunStarted {
 	if started.Nested == nil {
 		m.T.Fatal("the answer lists no nested runs")
 	}
-	return *started.Nested
+	return started.Nested
 }
 
 func followRun(m *meshtest.Member, r control.RunStarted) error {

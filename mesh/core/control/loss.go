@@ -37,9 +37,10 @@ type PlaceChange struct {
 
 	Settings *SettingsChange `json:"settings,omitempty"` // of the task that writes there
 
-	Deleted []string `json:"deleted,omitempty"` // oldest first; after a change of settings, a later run deletes them
-	Unknown bool     `json:"unknown,omitempty"` // the place could not be asked, and may delete more
-	Room    Room     `json:"room,omitempty"`
+	Deleted []string    `json:"deleted,omitempty"` // oldest first; after a change of settings, a later run deletes them
+	TakenAt []time.Time `json:"-"`                 // of each in Deleted
+	Unknown bool        `json:"unknown,omitempty"` // the place could not be asked, and may delete more
+	Room    Room        `json:"room,omitempty"`
 }
 
 // Room says whether thinning makes the waiting runs fit into a full place. It is empty unless that was measured.
@@ -60,6 +61,8 @@ type SettingsChange struct {
 	// How far back the retention of the copy reaches, once the task has run for long enough.
 	BeforeSeconds float64 `json:"history_seconds_before"`
 	AfterSeconds  float64 `json:"history_seconds_after"`
+
+	ReducesRetention bool `json:"reduces_retention,omitempty"` // of the copy or of the snapshots beside the share
 
 	Kept []string `json:"kept,omitempty"` // the settings that do not follow the policy, because that would cost history
 	Hint string   `json:"hint,omitempty"` // the command that makes them follow it

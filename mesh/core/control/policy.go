@@ -83,7 +83,6 @@ type PolicyChange struct {
 	Accepted  []string    `json:"accepted,omitempty"` // the holders that this change trusts for the first time
 	Placed    []Placement `json:"placed,omitempty"`   // the new tasks
 	Archived  []string    `json:"archived,omitempty"` // names of tasks
-	Prunes    *Pruning    `json:"prunes,omitempty"`   // over all its tasks
 	Plan      *Plan       `json:"plan,omitempty"`
 
 	// Caveats say where the request does something else than its author may expect. They need no confirmation.

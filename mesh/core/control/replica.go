@@ -205,7 +205,7 @@ type Operation struct {
 	Error          *problem.Error `json:"error,omitempty"` // why it failed, or what it found wrong
 
 	Restore *RestorePlan `json:"restore_plan,omitempty"` // at the end of a restore of shares
-	// WarningList has the warnings that Warning joins. Only restores and recoveries set it, and 1.0.0 does not.
+	// WarningList has the warnings that Warning joins. Only restores and recoveries set it.
 	// It is a pointer, so that Operation stays comparable.
 	WarningList *[]string `json:"warning_list,omitempty"`
 	Next        *Next     `json:"next,omitempty"`

@@ -58,8 +58,8 @@ type Run struct {
 
 	// Only runs recorded by release 999400e have these figures.
 	ApartBytes int64  `json:"apart_bytes,omitempty"` // stream offset at which the run left a shared send
-	WireBytes  int64  `json:"-"`                     // encoded as part of Streams
-	Chunks     Chunks `json:"-"`                     // encoded as part of Streams
+	WireBytes  int64  `json:"wire_bytes,omitempty"`  // including overhead and retransmissions
+	Chunks     Chunks `json:"chunks,omitzero"`
 
 	PartOf string `json:"-"` // see Protection
 }
@@ -107,9 +107,8 @@ type RunStarted struct {
 	Already bool      `json:"already,omitempty"`
 	Waiting string    `json:"waiting,omitempty"`
 	Cure    string    `json:"cure,omitempty"` // a command
-	// Nested lists the runs of the nested subvolumes. It is nil in those entries, and from a daemon that starts
-	// only the named task. The pointer keeps the type comparable.
-	Nested *[]RunStarted `json:"nested,omitempty"`
+	// Nested lists the runs of the nested subvolumes.
+	Nested []RunStarted `json:"nested,omitempty"`
 }
 
 // FollowRun asks for the progress of one run until it ends.

@@ -200,8 +200,6 @@ type TaskChange struct {
 	Resumed bool `json:"resumed,omitempty"`
 	// Nested lists the tasks of nested subvolumes that a handover, takeback or new relay includes.
 	Nested []Task `json:"nested,omitempty"`
-	// Prunes is set if an edit reduces retention.
-	Prunes *Pruning `json:"prunes,omitempty"`
 	// Warnings list parts of the share that the replica will not reproduce exactly.
 	Warnings []string `json:"warnings,omitempty"`
 
@@ -220,34 +218,4 @@ type Handover struct {
 	Waiting string      `json:"waiting,omitempty"` // what delays it once it has begun
 	Step    string      `json:"step,omitempty"`    // the progress of a search for open files
 	Done    *TaskChange `json:"done,omitempty"`    // in the last item: the target has the final state of every part
-}
-
-// Pruning counts the snapshots that a new retention policy does not keep.
-type Pruning struct {
-	Source int64  `json:"source"`
-	Target *int64 `json:"target,omitempty"` // nil if the target could not be asked
-
-	Listed *PrunedSnapshots `json:"listed,omitempty"` // nil if none is known
-}
-
-// MaxPrunedSnapshots limits the snapshots that a Pruning names.
-const MaxPrunedSnapshots = 100
-
-// PrunedSnapshots names the oldest of the snapshots that a Pruning counts.
-type PrunedSnapshots struct {
-	Oldest []PrunedSnapshot `json:"oldest"` // oldest first
-}
-
-// PrunedSnapshot is a snapshot that retention would delete in one place.
-type PrunedSnapshot struct {
-	Share     string    `json:"share"`
-	Snapshot  string    `json:"snapshot"`
-	TakenAt   time.Time `json:"taken_at"`
-	Appliance string    `json:"appliance"`
-	Pool      string    `json:"pool"`
-}
-
-// MayDelete reports whether snapshots will or might be deleted. p may be nil.
-func (p *Pruning) MayDelete() bool {
-	return p != nil && (p.Source > 0 || p.Target == nil || *p.Target > 0)
 }

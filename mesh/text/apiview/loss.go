@@ -1,13 +1,10 @@
 package apiview
 
 import (
-	"cmp"
-	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
@@ -39,7 +36,7 @@ func (svc *Service) History(account loss.Account) *control.HistoryChange {
 		for _, d := range share.Deletions {
 			change.Places = append(change.Places, control.PlaceChange{
 				Place: svc.place(d.Place), Local: d.IsLocal, Settings: svc.settingsChange(d.Change, reaches),
-				Deleted: snapshotNames(d.Points), Unknown: d.MayLoseMore, Room: rooms[d.Thinning],
+				Deleted: snapshotNames(d.Points), TakenAt: snapshotTimes(d.Points), Unknown: d.MayLoseMore, Room: rooms[d.Thinning],
 			})
 		}
 		shown.Shares = append(shown.Shares, change)
@@ -67,6 +64,13 @@ func snapshotNames(points []loss.Point) (names []string) {
 	return names
 }
 
+func snapshotTimes(points []loss.Point) (times []time.Time) {
+	for _, p := range points {
+		times = append(times, p.Taken.UTC())
+	}
+	return times
+}
+
 // settingsChange returns nil for nil. reaches caches the results of Reach.
 func (svc *Service) settingsChange(c *loss.Change, reaches map[task.Settings]float64) *control.SettingsChange {
 	if c == nil {
@@ -80,6 +84,7 @@ func (svc *Service) settingsChange(c *loss.Change, reaches map[task.Settings]flo
 	}
 	shown := &control.SettingsChange{
 		Task: c.Task, Before: c.Before, After: c.After, BeforeSeconds: reaches[c.Before], AfterSeconds: reaches[c.After],
+		ReducesRetention: reducesRetention(c),
 	}
 	var flags []string
 	for _, s := range c.Kept {
@@ -102,55 +107,7 @@ func (svc *Service) Reach(settings task.Settings) (time.Duration, error) {
 	return now.Sub(history.Oldest), nil
 }
 
-// Pruning renders an account in the form of earlier releases. It covers the tasks that counts accepts, and returns nil unless
-// their retention is reduced.
-func (svc *Service) Pruning(account loss.Account, counts func(task string) bool) *control.Pruning {
-	shown := &control.Pruning{Target: new(int64)}
-	var unkept []control.PrunedSnapshot
-	isReduced, isUnknown := false, false
-	for _, share := range account.Shares {
-		deletions := seq.Filter(share.Deletions, func(d loss.Deletion) bool { return d.Change == nil || counts(d.Change.Task) })
-		if !slices.ContainsFunc(deletions, reducesRetention) {
-			continue
-		}
-		isReduced = true
-		for _, d := range deletions {
-			if d.IsLocal {
-				shown.Source += int64(len(d.Points))
-			} else {
-				*shown.Target += int64(len(d.Points))
-				isUnknown = isUnknown || d.MayLoseMore
-			}
-			for _, p := range d.Points {
-				unkept = append(unkept, control.PrunedSnapshot{
-					Share: share.Name, Snapshot: p.Name, TakenAt: p.Taken.UTC(), Appliance: svc.Peers.NameOf(d.Holder), Pool: d.Pool,
-				})
-			}
-		}
-	}
-	if !isReduced {
-		return nil
-	}
-	if isUnknown {
-		shown.Target = nil
-	}
-	if len(unkept) > 0 {
-		slices.SortStableFunc(unkept, func(a, b control.PrunedSnapshot) int {
-			return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(a.Share, b.Share))
-		})
-		shown.Listed = &control.PrunedSnapshots{Oldest: unkept[:min(len(unkept), control.MaxPrunedSnapshots)]}
-	}
-	return shown
-}
-
-// AllTasks makes Pruning cover a whole account.
-func AllTasks(string) bool { return true }
-
-func reducesRetention(d loss.Deletion) bool {
-	c := d.Change
-	if c == nil {
-		return false
-	}
+func reducesRetention(c *loss.Change) bool {
 	return !lifecycle.KeepsAll(c.After.KeepTarget, c.Before.KeepTarget) ||
 		!lifecycle.KeepsAll(c.After.SourceRetention(), c.Before.SourceRetention())
 }

@@ -24,8 +24,8 @@ func Targets(p control.Policy) string {
 func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 	facts := slices.Concat(s.Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
 	facts = slices.Concat(facts, IgnoredFiles(c.Ignored, s.Units.Size), Warnings(c.Policy.Warnings), archivedTasks(c.Archived))
-	if c.Prunes != nil {
-		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
+	if pruning := c.History.Pruning(); pruning != nil {
+		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*pruning)})
 	}
 	return s.forOwner(append(facts, s.EditedHistory(c.History)...), c.History)
 }
@@ -96,8 +96,8 @@ func PolicyLosses(c control.PolicyChange) (losses []string) {
 			losses = append(losses, fmt.Sprintf("No share matches %q.", pattern))
 		}
 	}
-	if c.Prunes.MayDelete() {
-		losses = append(losses, Pruning(*c.Prunes))
+	if pruning := c.History.Pruning(); pruning.MayDelete() {
+		losses = append(losses, Pruning(*pruning))
 	}
 	return losses
 }

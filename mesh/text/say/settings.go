@@ -39,10 +39,10 @@ func Pruning(p control.Pruning) string {
 	if p.Source > 0 {
 		places = append(places, quantity.Count(p.Source, "snapshot")+" on the source")
 	}
-	if p.Target == nil {
+	if p.IsIncomplete {
 		places = append(places, "an unknown number of snapshots on the target, which could not be asked")
-	} else if *p.Target > 0 {
-		places = append(places, quantity.Count(*p.Target, "snapshot")+" on the target")
+	} else if p.Target > 0 {
+		places = append(places, quantity.Count(p.Target, "snapshot")+" on the target")
 	}
 	return "The next run that finds a change deletes " + strings.Join(places, " and ") + "."
 }

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"btrmesh/internal/problem"
+)
+
+// declarations returns those of a package of this module, which reflection cannot enumerate.
+func declarations(t *testing.T, name string) *types.Scope {
+	t.Helper()
+	pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", path).Output()
+		if err != nil {
+			return nil, err
+		}
+		return os.Open(strings.TrimSpace(string(file)))
+	}).Import("btrmesh/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pkg.Scope()
+}
+
+// problemConstants returns the sorted values of the constants in package problem whose names have a prefix.
+func problemConstants(t *testing.T, prefix string) (values []string) {
+	t.Helper()
+	scope := declarations(t, "internal/problem")
+	for _, name := range scope.Names() {
+		if c, isConstant := scope.Lookup(name).(*types.Const); isConstant && strings.HasPrefix(name, prefix) {
+			values = append(values, strings.Trim(c.Val().ExactString(), `"`))
+		}
+	}
+	slices.Sort(values)
+	return values
+}
+
+func exitRows(t *testing.T) string {
+	t.Helper()
+	var rows strings.Builder
+	for _, e := range exitCodes {
+		rows.WriteString(tableRow(fmt.Sprint(e.code), e.meaning))
+	}
+	if all := problemConstants(t, "Exit"); len(all) != len(exitCodes) {
+		t.Errorf("exitCodes has %d entries for the codes %v", len(exitCodes), all)
+	}
+	return rows.String()
+}
+
+// errorRows takes the meaning of each error code from the comment on its constant.
+func errorRows(t *testing.T) string {
+	t.Helper()
+	source := readText(t, "../../internal/problem/code.go")
+	return strings.Join(each(problemConstants(t, "Code"), func(code string) string {
+		comment := regexp.MustCompile(`"` + code + `" +// (.+)`).FindStringSubmatch(source)
+		if comment == nil {
+			t.Fatalf("error code %s has no comment in code.go", code)
+		}
+		e := problem.Errorf(code, "text")
+		return tableRow(codeSpan(code), fmt.Sprint(e.Exit), fmt.Sprint(e.Status()), comment[1])
+	}), "")
+}
+
+func routeRows(t *testing.T) string {
+	t.Helper()
+	scope := declarations(t, "mesh/core/control")
+	requests := map[string]types.Type{} // by the name of the route
+	for _, name := range scope.Names() {
+		_, isVariable := scope.Lookup(name).(*types.Var)
+		route, isNamed := scope.Lookup(name).Type().(*types.Named)
+		if isVariable && isNamed && route.Obj().Name() == "Route" {
+			requests[name] = route.TypeArgs().At(0)
+		}
+	}
+	roles := map[string]string{"Read": "read", "Change": "admin"}
+	route := regexp.MustCompile(`(\w+) += .*\{"(\w+)", "(\S+)", (\w+), "(\S+)"\}`)
+	var rows strings.Builder
+	for _, m := range route.FindAllStringSubmatch(readText(t, "../../mesh/core/control/routes.go"), -1) {
+		name, method, path, access, kind := m[1], m[2], m[3], m[4], m[5]
+		parameters := parametersOf(requests[name], method, path)
+		slices.Sort(parameters)
+		shown := strings.Join(each(slices.Compact(parameters), codeSpan), ", ")
+		rows.WriteString(tableRow(codeSpan(method+" "+path), roles[access], codeSpan(kind), shown))
+		delete(requests, name)
+	}
+	for name := range requests {
+		t.Errorf("cannot find the value of %s in routes.go", name)
+	}
+	return rows.String()
+}
+
+// parametersOf returns the names under which a route takes the fields of its request, without those in its path.
+func parametersOf(request types.Type, method, path string) (names []string) {
+	fields, isStruct := request.Underlying().(*types.Struct)
+	if !isStruct {
+		return nil
+	}
+	for i := range fields.NumFields() {
+		field, tag := fields.Field(i), reflect.StructTag(fields.Tag(i))
+		inBody, _, _ := strings.Cut(tag.Get("json"), ",")
+		inQuery := tag.Get("query")
+		switch {
+		case field.Embedded() && inBody == "":
+			names = append(names, parametersOf(field.Type(), method, path)...)
+		case method == "GET" && inQuery != "" && !strings.Contains(path, "{"+inQuery+"}"):
+			names = append(names, inQuery)
+		case method != "GET" && inBody != "-" && field.Exported():
+			names = append(names, cmp.Or(inBody, field.Name()))
+		}
+	}
+	return names
+}
