@@ -157,6 +157,9 @@ func (f *fake) status(ctx context.Context, r control.StatusRequest) (control.Sta
 			Addresses: []string{"192.168.1.50:7945"},
 		}.Condition()}
 	}
+	for _, w := range st.Warnings {
+		st.Causes = append(st.Causes, control.Cause{Code: w.Code, Subject: w.Subject, Level: w.Level, Text: w.Text, Hints: w.Hints})
+	}
 	return st, ctx.Err()
 }
 

@@ -165,7 +165,6 @@ func (s *Server) replaceTarget(r *http.Request) (*form.Form, error) {
 func (l locale) describeMoves(drain control.Drain) []control.Fact {
 	const listed = 10
 	var total int64
-	var moved []string
 	var moves, problems []control.Fact
 	for _, share := range drain.Shares {
 		if share.State == control.DrainBlocked {
@@ -174,12 +173,12 @@ func (l locale) describeMoves(drain control.Drain) []control.Fact {
 	}
 	for _, p := range drain.Placed {
 		total += p.EstimateBytes
-		moved = append(moved, p.Share)
 		text := fmt.Sprintf("%s to %s, about %s", p.Share, l.Target(p.Target), l.Amount(p.EstimateBytes))
 		moves = append(moves, control.Fact{Name: "moves", Text: text})
 	}
 	details := slices.Concat(problems, moves)
-	facts := []control.Fact{{Name: "to copy", Text: l.CountShares(moved) + ", about " + l.Amount(total)}}
+	moved := sharecount.Leading(drain.Placed, sharecount.OfPlacement)
+	facts := []control.Fact{{Name: "to copy", Text: l.Count(int64(len(moved)), "share") + ", about " + l.Amount(total)}}
 	facts = append(facts, say.SuccessorEffects(drain)...)
 	facts = append(facts, details[:min(len(details), listed)]...)
 	if len(details) > listed {

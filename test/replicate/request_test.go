@@ -19,7 +19,7 @@ func requestTree(m *meshtest.Member) []control.RunStarted {
 	m.T.Helper()
 	started, err := m.RunTask(m.Ctx(), control.RunTask{Task: "photos-nas-b"})
 	m.Check(err)
-	if started.Nested == nil {
+	if len(started.Nested) == 0 {
 		m.T.Fatal("the answer lists no nested runs")
 	}
 	return started.Nested

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -65,7 +66,7 @@ func TestLongReport_SurvivesPagingAndStorage(t *testing.T) {
 	defer store.Close() //nolint:errcheck // in memory
 	var want Report
 	for range 5000 {
-		want.Tasks = append(want.Tasks, Task{Name: rand.Text(), Share: ShareID{Appliance: certs.ID{1}}})
+		want.Tasks = append(want.Tasks, Task{Name: rand.Text(), Role: shares.Live, Share: ShareID{Appliance: certs.ID{1}}})
 	}
 	svc, peer := New(Deps{Store: store}), certs.ID{1}
 	svc.reports[peer] = want
