@@ -31,7 +31,8 @@ func hintsInSource(t *testing.T) (hints []string) {
 	variable := regexp.MustCompile(`%(\[\d\])?s|\{[^}]*\}`)
 	root := os.DirFS("../..")
 	dirs := []string{
-		"internal/fail", "internal/problem", "mesh/core", "mesh/cluster/contact", "mesh/facts", "mesh/replication", "mesh/commands",
+		"internal/fail", "internal/problem", "mesh/core/control", "mesh/core/pools", "mesh/core/event", "mesh/core/operation",
+		"mesh/cluster/contact", "mesh/facts", "mesh/replication", "mesh/commands",
 		"mesh/text/apiview", "mesh/text/doctor", "mesh/text/samba", "mesh/text/warning", "mesh/api",
 	}
 	for _, dir := range dirs {

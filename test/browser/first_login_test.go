@@ -40,6 +40,16 @@ func post(t *testing.T, c *http.Client, at string, form url.Values) string {
 	return string(text)
 }
 
+func TestWebSetup_LinkEndsWithANewPassword(t *testing.T) {
+	a := start(t, "nas-a")
+	link := a.setupLink(t)
+	a.setPassword(t)
+	form := url.Values{"new-password": {"late comer"}, "link": link.Query()["link"]}
+	if text := post(t, visitor(t), "https://"+link.Host+"/login", form); !strings.Contains(text, "expired or was already used") {
+		t.Errorf("the old link leads to %s", text)
+	}
+}
+
 func TestWebSetup_OnlyItsLinkSetsThePassword(t *testing.T) {
 	a := start(t, "nas-a")
 	link := a.setupLink(t)
