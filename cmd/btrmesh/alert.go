@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/textfile"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -157,9 +158,12 @@ func (s *session) secret(prompt string) (string, error) {
 	if err != nil {
 		return "", fail.Unreadable(problem.Usage("cannot read --file: %v.", err), err)
 	}
-	line := strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
+	line := strings.TrimRight(textfile.Decode(content), "\r\n")
 	if len(content) > maxSecretBytes || strings.ContainsAny(line, "\r\n") {
 		return "", problem.Usage("--file must contain one line of at most %d bytes.", maxSecretBytes)
+	}
+	if err := parse.CheckDecoded(line); err != nil {
+		return "", problem.Usage("--file %v.", err)
 	}
 	return line, nil
 }
@@ -169,7 +173,7 @@ func runAlertList(s *session) error {
 	if err != nil {
 		return err
 	}
-	channels := newTable([]string{"=NAME", "=KIND", "=ORIGIN", "PROBLEM"}, a.Value.Channels, func(c control.AlertChannel) row {
+	channels := newTable([]string{"NAME", "KIND", "ORIGIN", "~PROBLEM"}, a.Value.Channels, func(c control.AlertChannel) row {
 		return row{false, []cell{textCell(c.Name), textCell(c.Kind), textCell(c.Origin), textCell(c.Problem)}}
 	})
 	const none = "No alert channel is set up. To add one: sudo btrmesh alert add ntfy"

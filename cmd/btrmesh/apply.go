@@ -3,11 +3,10 @@ package main
 import (
 	"io"
 	"slices"
-	"unicode/utf8"
 
-	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/textfile"
 	"btrmesh/mesh/core/control"
 )
 
@@ -82,9 +81,5 @@ func (s *session) readManifest(path string) ([]byte, error) {
 	if len(content) > maxManifest {
 		return nil, problem.Usage("%s is larger than 512 KiB.", path)
 	}
-	content, err = parse.CleanTOML(content)
-	if err != nil || !utf8.Valid(content) {
-		return nil, problem.Usage("%s is not UTF-8 text.", path)
-	}
-	return content, nil
+	return []byte(textfile.Decode(content)), nil
 }

@@ -94,18 +94,18 @@ func TestSettings_RejectsInvalidFile(t *testing.T) {
 		"alias = \"x\"\n[web]\nlisten = \"\"\n": `config.toml:1:1: unknown key "alias"`,
 		"\n  port = 1\n  prot = 2\n":            `config.toml:3:3: unknown key "prot"`,
 		"port = \"x\"":                          "config.toml:1:",
-		"port = 70000":                          "config.toml:1:1: port must be a number from 1 to 65535, not 70000",
-		"\nport = -1":                           "config.toml:2:1: port must be a number from 1 to 65535, not -1",
+		"port = 70000":                          "config.toml: port must be a number from 1 to 65535, not 70000",
+		"\nport = -1":                           "config.toml: port must be a number from 1 to 65535, not -1",
 		"log = \"x\"":                           "config.toml:1:",
-		"port = [1]":                            "config.toml:1:",
-		"listen = \"7945\"":                     `config.toml:1:1: listen must be ADDR:PORT, such as :7945, not "7945"`,
-		"[pools]\ntank = \"\"":                  "config.toml:2:1: pools.tank is empty",
+		"port = [1]":                            "port has the wrong kind of value",
+		"listen = \"7945\"":                     `config.toml:1:10: listen must be ADDR:PORT, such as :7945, not "7945"`,
+		"[pools]\ntank = \"\"":                  "config.toml: pools.tank is empty",
 		"name":                                  "config.toml:1:",
 		"port = 1\nlisten = \":2\"":             "port and listen exclude each other",
-		"[log]\nlevel = \"loud\"":               `config.toml:2:1: log.level must be debug, info, warn or error, not "loud"`,
+		"[log]\nlevel = \"loud\"":               `config.toml:2:9: log.level must be debug, info, warn or error, not "loud"`,
 		"discover = \"perhaps\"":                `discover must be on or off, not "perhaps"`,
-		"discover = 1.5":                        "config.toml:1:",
-		"[log]\nformat = \"xml\"":               `config.toml:2:1: log.format must be text or json, not "xml"`,
+		"discover = 1.5":                        "config.toml: discover must be on or off",
+		"[log]\nformat = \"xml\"":               `config.toml:2:10: log.format must be text or json, not "xml"`,
 	} {
 		code, _, errs := check(t, "--config", config(t, text))
 		if code != problem.ExitUsage || !strings.Contains(errs, want) {
@@ -179,9 +179,9 @@ func TestFirstLabel_UnnamedHost(t *testing.T) {
 
 func TestSettings_ReportsInvalidAlerts(t *testing.T) {
 	for text, want := range map[string]string{
-		"mail = \"me@example.org\"":                 "alerts.mail needs alerts.server",
-		"mial = \"me@example.org\"\nheartbeat = []": "config.toml:2:1: unknown key \"alerts.mial\".\n  ",
-		"quiet = \"at night\"":                      `config.toml:2:1: alerts.quiet must be a time range such as 22:00-07:00, not "at night"`,
+		"mail = \"me@example.org\"":                "alerts.mail needs alerts.server",
+		"mial = \"me@example.org\"\nhartbeat = []": "config.toml:2:1: unknown key \"alerts.mial\".\n  ",
+		"quiet = \"at night\"":                     `config.toml:2:9: alerts.quiet must be a time range such as 22:00-07:00, not "at night"`,
 	} {
 		code, _, errs := check(t, "--config", config(t, "[alerts]\n"+text))
 		if code != problem.ExitUsage || !strings.Contains(errs, want) {

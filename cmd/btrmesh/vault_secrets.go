@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/textfile"
 	"btrmesh/mesh/core/control"
 	"btrmesh/vault/recoverykey"
 	"btrmesh/vault/sftp"
@@ -63,7 +64,7 @@ func (s *session) fileOf(flag textFlag) (string, error) {
 	case len(content) > maxCredentialsBytes:
 		return "", problem.Usage("the file of --%s is larger than %d bytes.", flag, maxCredentialsBytes)
 	}
-	return strings.TrimPrefix(string(content), "\ufeff"), nil
+	return textfile.Decode(content), nil
 }
 
 func readAtMost(path string, limit int64) ([]byte, error) {

@@ -1,17 +1,12 @@
 package preview
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
-	utf "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"btrmesh/internal/textfile"
 )
 
 // MaxTextBytes is how much of a text file is shown.
@@ -23,8 +18,7 @@ type Text struct {
 	Truncated bool
 }
 
-// ReadText returns the start of a file in UTF-8, UTF-16 with a byte order mark, or Windows-1252. For a binary file, it
-// returns ErrFormat.
+// ReadText returns the start of a text file, as package textfile decodes it. For a binary file, it returns ErrFormat.
 func ReadText(ctx context.Context, source Source) (Text, error) {
 	f, err := open(ctx, source)
 	if err != nil {
@@ -35,24 +29,12 @@ func ReadText(ctx context.Context, source Source) (Text, error) {
 	if err != nil {
 		return Text{}, err
 	}
-	isTruncated := f.SizeBytes > MaxTextBytes
-	data, _, err = transform.Bytes(utf.BOMOverride(guessEncoding(data, isTruncated).NewDecoder()), data)
-	if err != nil || bytes.IndexByte(data, 0) >= 0 {
+	text := textfile.Decode(data)
+	if strings.ContainsRune(text, 0) {
 		return Text{}, ErrFormat
 	}
-	content := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))
-	return Text{Content: strings.Map(printable, content), Truncated: isTruncated}, nil
-}
-
-// guessEncoding chooses the encoding of a text without a byte order mark.
-func guessEncoding(data []byte, isTruncated bool) encoding.Encoding {
-	for cut := range utf8.UTFMax {
-		mayEndHere := cut == 0 || isTruncated
-		if mayEndHere && utf8.Valid(data[:len(data)-cut]) {
-			return utf.UTF8
-		}
-	}
-	return charmap.Windows1252
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	return Text{Content: strings.Map(printable, text), Truncated: f.SizeBytes > MaxTextBytes}, nil
 }
 
 func printable(r rune) rune {

@@ -12,7 +12,8 @@ func TestReadText_DecodesUsualEncodings(t *testing.T) {
 		"Grüße\r\n\tand\rmore":        "Grüße\n\tand\nmore",
 		"\xef\xbb\xbfmarked":          "marked",
 		"\xff\xfeG\x00r\x00\xfc\x00":  "Grü",
-		"Gr\xfc\xdfe \x80":            "Grüße €",
+		"Gr\xfc\xdfe \x80":            "Gr\ufffd\ufffde \ufffd",
+		"Grüße \xff":                  "Grüße \ufffd",
 		"\x1b[31mred":                 "\ufffd[31mred",
 		"<script>stays text</script>": "<script>stays text</script>",
 	} {

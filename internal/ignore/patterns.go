@@ -10,8 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	encoding "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"btrmesh/internal/textfile"
 )
 
 // Limits. Each snapshot's record has the patterns, and their size bounds the time that matching takes.
@@ -33,7 +32,7 @@ func Parse(text string) (Patterns, error) {
 	var list []string
 	size := 0
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		pattern := trim(line)
+		pattern := strings.TrimSpace(line)
 		if pattern == "" || strings.HasPrefix(pattern, "#") {
 			continue
 		}
@@ -47,10 +46,6 @@ func Parse(text string) (Patterns, error) {
 		list = append(list, pattern)
 	}
 	return Patterns(strings.Join(list, "\n")), nil
-}
-
-func trim(line string) string {
-	return strings.TrimFunc(line, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
 }
 
 func check(pattern string) error {
@@ -78,11 +73,7 @@ func ReadFile(file io.Reader) (Patterns, error) {
 	if len(content) > MaxFileBytes {
 		return "", fmt.Errorf("the file exceeds the limit of %d bytes", MaxFileBytes)
 	}
-	text, _, err := transform.Bytes(encoding.BOMOverride(transform.Nop), content)
-	if err != nil {
-		return "", err
-	}
-	return Parse(string(text))
+	return Parse(textfile.Decode(content))
 }
 
 // Line returns a pattern as the line of a file, where it must not turn into a comment or lose its outer spaces.

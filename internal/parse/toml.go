@@ -1,39 +1,72 @@
 package parse
 
 import (
-	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
 	"regexp"
 	"strings"
-	"unicode/utf8"
+	"unicode"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/pelletier/go-toml/v2"
 )
 
-// tomlToken matches a TOML string, a comment or one kind of space that TOML does not allow.
-var tomlToken = regexp.MustCompile(strings.Join([]string{
-	`"""(?s:\\.|[^\\])*?(?:"{3,5}|\\?$)`,
-	`'{3}(?s:.)*?(?:'{3,5}|$)`,
-	`"(?:\\.|[^"\\\n])*"?`,
-	`'[^'\n]*'?`,
-	`#.*`,
-	`[\x{A0}\x{2000}-\x{200B}\x{202F}\x{3000}\x{FEFF}]`,
-}, "|"))
+// Values is a TOML value as text: one item for a string, number or boolean, and any number for an array of strings.
+type Values []string
 
-// CleanTOML undoes the effects of editors and of pasting from web pages: byte order marks, UTF-16,
-// non-breaking spaces and comments in legacy encodings. It preserves strings and line numbers.
-func CleanTOML(content []byte) ([]byte, error) {
-	content, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
-	if err != nil {
-		return nil, err
-	}
-	return tomlToken.ReplaceAllFunc(content, func(match []byte) []byte {
-		switch {
-		case match[0] == '#':
-			return bytes.ToValidUTF8(match, []byte("?"))
-		case match[0] >= utf8.RuneSelf:
-			return []byte(" ")
-		}
-		return match
-	}), nil
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (v *Values) UnmarshalText(text []byte) error {
+	*v = Values{string(text)}
+	return nil
 }
+
+// String joins the items with commas.
+func (v Values) String() string { return strings.Join(v, ", ") }
+
+// CheckDecoded refuses a value in which textfile.Decode has replaced bytes. Its error continues a sentence.
+func CheckDecoded(value string) error {
+	if strings.ContainsRune(value, unicode.ReplacementChar) {
+		return errors.New("is not text in UTF-8; save the file in that encoding")
+	}
+	return nil
+}
+
+// TOMLError is a problem at one place of a document.
+type TOMLError struct {
+	Line, Column int // 0 if the decoder does not say
+	Message      string
+}
+
+// quotedCharacter matches the input character in a syntax error. It may belong to a password.
+var quotedCharacter = regexp.MustCompile(`( but got|:)? U\+[0-9A-F]+( '.')?`)
+
+// TOML decodes a document into the struct that into points to. It reports all unknown keys, or else the first other problem.
+func TOML[T any](text string, into *T) []TOMLError {
+	err := toml.NewDecoder(strings.NewReader(text)).DisallowUnknownFields().Decode(into)
+	if err == nil {
+		return nil
+	}
+	if unknown, ok := errors.AsType[*toml.StrictMissingError](err); ok {
+		var problems []TOMLError
+		for _, one := range unknown.Errors {
+			line, column := one.Position()
+			key := strings.Join(one.Key(), ".")
+			problems = append(problems, TOMLError{line, column, fmt.Sprintf("unknown key %.80q", key)})
+		}
+		return problems
+	}
+	found := TOMLError{Message: quotedCharacter.ReplaceAllString(strings.TrimPrefix(err.Error(), "toml: "), "")}
+	if at, ok := errors.AsType[*toml.DecodeError](err); ok {
+		found.Line, found.Column = at.Position()
+		if isMismatch := strings.HasPrefix(found.Message, "cannot "); isMismatch { // the library would name Go types
+			found.Message = fmt.Sprintf("%.80s has the wrong kind of value", cmp.Or(strings.Join(at.Key(), "."), "a key"))
+		}
+		lines := strings.Split(text, "\n")
+		if strings.ContainsFunc(lines[max(1, min(found.Line, len(lines)))-1], isPastedSpace) {
+			found.Message += "; the line has a non-breaking or invisible space, as text from a web page often does"
+		}
+	}
+	return []TOMLError{found}
+}
+
+func isPastedSpace(r rune) bool { return r > unicode.MaxASCII && unicode.In(r, unicode.Zs, unicode.Cf) }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 
+	"btrmesh/internal/textfile"
 	"btrmesh/mesh/core/plan"
 )
 
@@ -55,7 +56,7 @@ func (c Config) tlsConfig() (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load system certificates: %w", err)
 	}
-	if !roots.AppendCertsFromPEM(content) {
+	if !roots.AppendCertsFromPEM([]byte(textfile.Decode(content))) {
 		return nil, errors.New("alerts.ca contains no certificate in PEM format")
 	}
 	return &tls.Config{RootCAs: roots}, nil

@@ -5,9 +5,11 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"sync/atomic"
 
+	"btrmesh/internal/textfile"
 	"btrmesh/mesh/web/form"
 )
 
@@ -30,7 +32,15 @@ func (c Settings) Check() error {
 }
 
 func (c Settings) loadCertificate() (*tls.Certificate, error) {
-	pair, err := tls.LoadX509KeyPair(c.Certificate, cmp.Or(c.Key, c.Certificate))
+	chain, err := os.ReadFile(c.Certificate)
+	if err != nil {
+		return nil, fmt.Errorf("load web.certificate: %w", err)
+	}
+	key, err := os.ReadFile(cmp.Or(c.Key, c.Certificate))
+	if err != nil {
+		return nil, fmt.Errorf("load web.key: %w", err)
+	}
+	pair, err := tls.X509KeyPair([]byte(textfile.Decode(chain)), []byte(textfile.Decode(key)))
 	if err != nil {
 		return nil, fmt.Errorf("load web.certificate: %w", err)
 	}

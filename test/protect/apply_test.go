@@ -69,9 +69,9 @@ func TestApply_ErrorsGiveTheLineAndChangeNothing(t *testing.T) {
 		for ending, want := range map[string]string{
 			"colour = 1":  `line 28: unknown key "colour"`,
 			"window = 1":  "line 28: cannot read",
-			"copies = 2":  "line 28: copies is given twice",
+			"copies = 2":  "line 28: invalid TOML: key copies is already defined",
 			"\nto = \"a":  "line 29: invalid TOML",
-			"[task]":      "line 28: expected",
+			"[task]":      "line 28: invalid TOML",
 			"exclude='['": "line 23: cannot read the pattern",
 			"[[task]]\nshare='nothing'\nto='nas-b'\nevery=60": "line 28: ",
 			"[[task]]\nshare='music'\nto='nas-b'\nevery=90":   "line 28: this repeats or conflicts with line 6",

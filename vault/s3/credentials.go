@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7"
+
+	"btrmesh/internal/textfile"
 )
 
 // MaxCredentialsSize is the largest credentials file, in bytes.
@@ -48,7 +50,7 @@ func ParseCredentials(text []byte) (Credentials, error) {
 	if len(text) > MaxCredentialsSize {
 		return Credentials{}, errors.New("the credentials file is larger than 16 KiB")
 	}
-	sections, err := parseSections(strings.TrimPrefix(string(text), "\ufeff"))
+	sections, err := parseSections(textfile.Decode(text))
 	if err != nil {
 		return Credentials{}, err
 	}

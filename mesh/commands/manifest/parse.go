@@ -10,6 +10,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/textfile"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/core/input"
@@ -65,15 +66,12 @@ type Task struct {
 // Parse reads a document. Its errors begin with a line number.
 func Parse(text string) (Manifest, error) {
 	var m Manifest
-	content, err := parse.CleanTOML([]byte(text))
+	text = textfile.Decode([]byte(text)) // a client of the API may have left the byte order mark
+	tables, err := readTables(text)
 	if err != nil {
 		return m, err
 	}
-	tables, err := readTables(content)
-	if err != nil {
-		return m, err
-	}
-	defaults := defaultsOf(string(content))
+	defaults := defaultsOf(text)
 	for _, t := range tables {
 		var set func(field) error
 		switch t.kind {
@@ -92,8 +90,6 @@ func Parse(text string) (Manifest, error) {
 		case "appliance":
 			m.Appliances = append(m.Appliances, Appliance{Line: t.line})
 			set = m.Appliances[len(m.Appliances)-1].set
-		default:
-			return m, At(t.line, errUnknownTable())
 		}
 		for _, f := range t.fields {
 			if err := set(f); err != nil {
@@ -125,7 +121,7 @@ func defaultsOf(text string) task.Patch {
 	return defaults
 }
 
-func (f field) text() string { return strings.Join(f.values, ", ") }
+func (f field) text() string { return f.values.String() }
 
 func (f field) unknown() error { return problem.Usage("unknown key %.40q.", f.key) }
 

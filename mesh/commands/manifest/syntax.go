@@ -1,15 +1,13 @@
 package manifest
 
 import (
-	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/pelletier/go-toml/v2"
-	"github.com/pelletier/go-toml/v2/unstable"
-
+	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 )
 
@@ -19,7 +17,7 @@ const maxKeys = 64
 // table is one [[kind]] of a document.
 type table struct {
 	kind   string
-	line   int
+	line   int // of its header
 	fields []field
 }
 
@@ -27,7 +25,7 @@ type table struct {
 type field struct {
 	key    string
 	line   int
-	values []string
+	values parse.Values
 }
 
 // At adds a line number to an error, keeping its code and hints.
@@ -37,65 +35,79 @@ func At(line int, err error) error {
 	return &e
 }
 
-// readTables reads the syntax tree, because the decoder does not report the lines of valid values.
-func readTables(content []byte) (tables []table, err error) {
-	var p unstable.Parser
-	p.Reset(content)
-	line, counted := 1, uint32(0)
-	for p.NextExpression() {
-		node := p.Expression()
-		var parts []string
-		for key := node.Key(); key.Next(); {
-			offset := key.Node().Raw.Offset
-			line, counted = line+bytes.Count(content[counted:offset], []byte("\n")), offset
-			parts = append(parts, string(key.Node().Data))
+// decoded is a document as the decoder fills it. The keys of a table are open, because package setting supplies most of them.
+type decoded struct {
+	Policy, Exception, Task, Grant, Appliance []map[string]parse.Values
+}
+
+// header finds the lines of the tables. The decoder does not report where it has read a valid value.
+var header = regexp.MustCompile(`^\s*\[\[\s*(policy|exception|task|grant|appliance)\s*\]\]`)
+
+// readTables returns the tables of a document in their order.
+func readTables(text string) ([]table, error) {
+	var d decoded
+	if problems := parse.TOML(text, &d); len(problems) > 0 {
+		err := problem.Usage("invalid TOML: %s.", problems[0].Message).Fact(expectedTables)
+		if problems[0].Line == 0 {
+			return nil, err
 		}
-		name := strings.ReplaceAll(strings.ToLower(strings.Join(parts, ".")), "_", "-")
-		switch {
-		case node.Kind == unstable.ArrayTable:
-			tables = append(tables, table{kind: name, line: line})
-		case node.Kind == unstable.Table || len(tables) == 0:
-			return nil, At(line, errUnknownTable())
-		default:
-			if err := tables[len(tables)-1].add(field{key: name, line: line}, node.Value()); err != nil {
-				return nil, At(line, err)
-			}
-		}
+		return nil, At(problems[0].Line, err)
 	}
-	if err := p.Error(); err != nil {
-		if bad, ok := errors.AsType[*toml.DecodeError](toml.Unmarshal(content, &struct{}{})); ok {
-			line, _ = bad.Position()
+	unread := map[string][]map[string]parse.Values{
+		"policy": d.Policy, "exception": d.Exception, "task": d.Task, "grant": d.Grant, "appliance": d.Appliance,
+	}
+	var tables []table
+	lines := strings.Split(strings.ToLower(text), "\n")
+	for i, line := range lines {
+		match := header.FindStringSubmatch(line)
+		if match == nil {
+			continue
 		}
-		return nil, At(line, problem.Usage("invalid TOML: %v.", err))
+		t := table{kind: match[1], line: i + 1}
+		if len(unread[t.kind]) == 0 {
+			return nil, At(t.line, problem.Usage("spell every [[%s]] alike, and do not put one in a string.", t.kind))
+		}
+		if err := t.add(unread[t.kind][0], lines[t.line:]); err != nil {
+			return nil, err
+		}
+		unread[t.kind] = unread[t.kind][1:]
+		tables = append(tables, t)
+	}
+	for kind, left := range unread {
+		if len(left) > 0 {
+			return nil, problem.Usage("each %s must begin with the line [[%[1]s]].", kind)
+		}
 	}
 	return tables, nil
 }
 
-func errUnknownTable() error {
-	return problem.Usage("expected [[policy]], [[exception]], [[task]], [[grant]] or [[appliance]].")
+const expectedTables = "the file consists of [[policy]], [[exception]], [[task]], [[grant]] and [[appliance]] tables"
+
+// add gives t its fields, in their order. below has the lines after its header, in lower case. Keys are case-insensitive, and
+// may have underscores for dashes.
+func (t *table) add(values map[string]parse.Values, below []string) error {
+	if len(values) > maxKeys {
+		return At(t.line, problem.Usage("a table has at most %d keys.", maxKeys))
+	}
+	for written, value := range values {
+		key := strings.ToLower(written)
+		f := field{key: strings.ReplaceAll(key, "_", "-"), line: t.line + linesTo(key, below), values: append(parse.Values{}, value...)}
+		if slices.ContainsFunc(t.fields, func(other field) bool { return other.key == f.key }) {
+			return At(t.line, problem.Usage("%.40s is given twice.", f.key))
+		}
+		if err := parse.CheckDecoded(f.text()); err != nil {
+			return At(f.line, problem.Usage("%.40s %v.", f.key, err))
+		}
+		t.fields = append(t.fields, f)
+	}
+	slices.SortFunc(t.fields, func(a, b field) int { return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.key, b.key)) })
+	return nil
 }
 
-func (t *table) add(f field, value *unstable.Node) error {
-	if len(t.fields) == maxKeys {
-		return problem.Usage("a table has at most %d keys.", maxKeys)
-	}
-	if slices.ContainsFunc(t.fields, func(other field) bool { return other.key == f.key }) {
-		return problem.Usage("%.40s is given twice.", f.key)
-	}
-	nodes := []*unstable.Node{value}
-	if value.Kind == unstable.Array {
-		nodes = nil
-		for item := value.Children(); item.Next(); {
-			nodes = append(nodes, item.Node())
-		}
-	}
-	f.values = []string{}
-	for _, n := range nodes {
-		if n.Kind == unstable.Array || n.Kind == unstable.InlineTable {
-			return problem.Usage("%.40s cannot be a table or a nested list.", f.key)
-		}
-		f.values = append(f.values, string(n.Data))
-	}
-	t.fields = append(t.fields, f)
-	return nil
+// linesTo returns the number of the first line that assigns to key, counted from 1, or 0 if there is none.
+func linesTo(key string, lines []string) int {
+	return 1 + slices.IndexFunc(lines, func(line string) bool {
+		before, _, _ := strings.Cut(line, "=")
+		return strings.Trim(before, " \t\"'") == key
+	})
 }

@@ -1,7 +1,7 @@
 // Package conf reads the daemon's TOML configuration file.
 //
-// Keys are case-insensitive, except for pool names. A value is a string or an integer; a switch may also be
-// a boolean, and a list an array. An empty string selects the default.
+// Keys are case-insensitive, except for pool names. A value is a string, a number or a boolean, and a list may
+// be an array. An empty string selects the default.
 // Errors never quote a value that may be a secret.
 package conf
 
@@ -42,8 +42,8 @@ type Log struct {
 // Changed returns the sorted keys whose values differ between a and b.
 func Changed(a, b Config) []string {
 	var keys []string
-	others := b.fields()
-	for i, f := range a.fields() {
+	others := b.document().fields
+	for i, f := range a.document().fields {
 		if f.value.String() != others[i].value.String() {
 			keys = append(keys, f.key)
 		}
@@ -63,7 +63,7 @@ func Changed(a, b Config) []string {
 // passwords and secret URLs.
 func (c *Config) Redacted() []byte {
 	var out []byte
-	for _, f := range c.fields() {
+	for _, f := range c.document().fields {
 		value := f.value.String()
 		if value == "" {
 			continue

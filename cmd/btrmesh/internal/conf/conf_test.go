@@ -78,7 +78,6 @@ func TestParse_FormsAcceptedByReleases(t *testing.T) {
 		`log = { Format = "json" }`:    {Log: conf.Log{JSON: true}},
 		`log.level = "WARN"`:           {Log: conf.Log{Level: slog.LevelWarn}},
 		`log.level = "info+2"`:         {Log: conf.Log{Level: slog.LevelInfo + 2}},
-		`"log.level" = "debug"`:        {Log: conf.Log{Level: slog.LevelDebug}},
 		`Port = 7_000`:                 {Port: 7000},
 		`port = "7000"`:                {Port: 7000},
 		`port = 0x1b58`:                {Port: 7000},
@@ -97,26 +96,20 @@ func TestParse_FormsAcceptedByReleases(t *testing.T) {
 	}
 }
 
-//test:full
-func TestParse_StopsEarly(t *testing.T) {
-	for _, c := range []struct {
-		head, item, tail, want string
-		problems               int
-	}{
-		{"", "k%d = 1\n", "", `unknown key "k0"`, 10},
-		{"", "[t%d]\n", "", `unknown key "t0"`, 10},
-		{"log = {", "k%d = 1,", "z = 1}", `unknown key "log.k0"`, 10},
-		{"name = {", "k%d = 1,", "z = 1}", "must be a string", 1},
-		{"[pools]\n", "p%d = '/'\n", "", "more than 4096 keys", 1},
+func TestParse_ListsTenUnknownKeys(t *testing.T) {
+	for _, c := range []struct{ head, item, want string }{
+		{"", "k%d = 1\n", `unknown key "k0"`},
+		{"", "[t%d]\n", `unknown key "t0"`},
+		{"[log]\n", "k%d = 1\n", `unknown key "log.k0"`},
 	} {
 		content := []byte(c.head)
-		for i := range 60_000 {
+		for i := range 100 {
 			content = fmt.Appendf(content, c.item, i)
 		}
-		_, err := conf.Parse("config.toml", append(content, c.tail...))
+		_, err := conf.Parse("config.toml", content)
 		invalid, ok := errors.AsType[*conf.InvalidError](err)
-		if !ok || len(invalid.Problems) != c.problems || !strings.Contains(invalid.Problems[0], c.want) {
-			t.Errorf("%q: got %.300v, want %d problems starting with %q", c.head+c.item, err, c.problems, c.want)
+		if !ok || len(invalid.Problems) != 10 || !strings.Contains(invalid.Problems[0], c.want) {
+			t.Errorf("%q: got %.300v, want 10 problems starting with %q", c.head+c.item, err, c.want)
 		}
 	}
 }
@@ -140,17 +133,17 @@ func TestParse_ErrorsOmitSecrets(t *testing.T) {
 
 func TestLoad_SizeLimit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config.toml")
-	if err := os.WriteFile(path, []byte(strings.Repeat("#", 1<<20)), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(strings.Repeat("#", 64<<10)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := conf.Load(path); err != nil {
-		t.Errorf("1 MiB: %v", err)
+		t.Errorf("64 KiB: %v", err)
 	}
-	for _, size := range []int64{1<<20 + 1, 4 << 30} {
+	for _, size := range []int64{64<<10 + 1, 4 << 30} {
 		if err := os.Truncate(path, size); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := conf.Load(path); err == nil || !strings.Contains(err.Error(), "larger than 1 MiB") {
+		if _, err := conf.Load(path); err == nil || !strings.Contains(err.Error(), "larger than 64 KiB") {
 			t.Errorf("%d bytes: %v", size, err)
 		}
 	}

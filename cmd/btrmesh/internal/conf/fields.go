@@ -2,8 +2,6 @@ package conf
 
 import (
 	"cmp"
-	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,60 +12,6 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/core/plan"
 )
-
-// poolsTable is the table whose keys are pool names.
-const poolsTable = "pools"
-
-// field binds a dotted key to a field of Config. Errors from value.Set continue a sentence that starts
-// with the key.
-type field struct {
-	key   string
-	value flag.Value
-}
-
-func (c *Config) fields() []field {
-	return []field{
-		{"name", name{text{&c.Name}}},
-		{"state", text{&c.State}},
-		{"socket", text{&c.Socket}},
-		{"listen", address{&c.Listen}},
-		{"port", port{&c.Port}},
-		{"discover", offSwitch{&c.NoDiscovery}},
-		{"log.level", level{&c.Log.Level}},
-		{"log.format", choice{to: &c.Log.JSON, whenFalse: "text", whenTrue: "json"}},
-		{"metrics.listen", address{&c.MetricsListen}},
-		{"hooks.timeout", timeLimit{&c.HookTimeout}},
-		{"web.listen", webAddress{address{&c.Web.Listen}}},
-		{"web.hosts", hostList{text{&c.Web.Hosts}}},
-		{"web.certificate", text{&c.Web.Certificate}},
-		{"web.key", text{&c.Web.Key}},
-		{"web.base_path", basePath{text{&c.Web.BasePath}}},
-		{"alerts.command", text{&c.Alerts.Command}},
-		{"alerts.webhook", text{&c.Alerts.Webhook}},
-		{"alerts.mail", list{text{&c.Alerts.Mail}}},
-		{"alerts.server", text{&c.Alerts.Server}},
-		{"alerts.password", text{&c.Alerts.Password}},
-		{"alerts.from", text{&c.Alerts.From}},
-		{"alerts.ntfy", text{&c.Alerts.Ntfy}},
-		{"alerts.gotify", text{&c.Alerts.Gotify}},
-		{"alerts.slack", text{&c.Alerts.Slack}},
-		{"alerts.discord", text{&c.Alerts.Discord}},
-		{"alerts.telegram", text{&c.Alerts.Telegram}},
-		{"alerts.teams", text{&c.Alerts.Teams}},
-		{"alerts.ca", text{&c.Alerts.CA}},
-		{"alerts.heartbeat", text{&c.Alerts.Heartbeat}},
-		{"alerts.quiet", window{&c.Alerts.Quiet}},
-	}
-}
-
-// Keys returns every key that a file may set.
-func Keys() []string {
-	keys := []string{poolsTable + ".NAME"}
-	for _, f := range new(Config).fields() {
-		keys = append(keys, f.key)
-	}
-	return keys
-}
 
 // SetName normalises s like the key "name" and stores it.
 func (c *Config) SetName(s string) error { return name{text{&c.Name}}.Set(s) }
@@ -92,28 +36,6 @@ type name struct{ text }
 
 func (v name) Set(s string) error { return v.text.Set(strings.ToLower(strings.TrimSpace(s))) }
 
-// list is comma-separated text that a file may also give as an array of strings.
-type list struct{ text }
-
-// poolPath is the path of one pool.
-type poolPath struct {
-	config *Config
-	name   string
-}
-
-func (v poolPath) String() string { return v.config.Pools[v.name] }
-
-func (v poolPath) Set(path string) error {
-	if path == "" {
-		return errors.New("is empty")
-	}
-	if v.config.Pools == nil {
-		v.config.Pools = map[string]string{}
-	}
-	v.config.Pools[v.name] = path
-	return nil
-}
-
 type address struct{ to *string }
 
 func (v address) String() string { return *v.to }
@@ -137,7 +59,7 @@ func (v port) String() string {
 }
 
 func (v port) Set(s string) error {
-	n, err := strconv.ParseUint(cmp.Or(strings.TrimSpace(s), "0"), 10, 16)
+	n, err := strconv.ParseUint(cmp.Or(strings.TrimSpace(s), "0"), 0, 16)
 	if err != nil {
 		return fmt.Errorf("must be a number from 1 to 65535, not %s", s)
 	}
