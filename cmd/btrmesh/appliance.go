@@ -138,7 +138,7 @@ func applianceCommand() command {
 }
 
 func runApplianceList(s *session) error {
-	titles := []string{"NAME", "=STATE", "ADDRESS", "=ID", "=VERSION", "=CLOCK", "=PAIRED", ">SENDS", ">RECEIVES", "REMOVED"}
+	titles := []string{"NAME", "STATE", "ADDRESS", "ID", "VERSION", "CLOCK", "PAIRED", ">SENDS", ">RECEIVES", "~REMOVED"}
 	if !s.has(flagAll) {
 		titles = titles[:9]
 	}

@@ -99,7 +99,7 @@ func runFileVersions(s *session) error {
 	if err != nil {
 		return err
 	}
-	titles := []string{"=SNAPSHOT", "=MODIFIED", ">SIZE", "=LAST SEEN", "LOCATION"}
+	titles := []string{"SNAPSHOT", "MODIFIED", ">SIZE", "LAST SEEN", "LOCATION"}
 	return s.listFiles(a.Head, a.Raw, newTable(titles, a.Value, func(v fileapi.FileVersion) row {
 		return row{cells: []cell{
 			textCell(v.Snapshot), s.at(v.ModifiedAt), s.fileSize(v.File), s.ago(v.TakenAt),
@@ -136,9 +136,9 @@ func runFileList(s *session) error {
 	if err != nil {
 		return err
 	}
-	titles, none := []string{"=NAME", ">SIZE", "=MODIFIED"}, "The directory is empty."
+	titles, none := []string{"NAME", ">SIZE", "MODIFIED"}, "The directory is empty."
 	if req.Deleted {
-		titles, none = append(titles, "=SNAPSHOT"), "No deleted entries."
+		titles, none = append(titles, "SNAPSHOT"), "No deleted entries."
 	}
 	var notes []string
 	if at := a.Value.At; at != nil {

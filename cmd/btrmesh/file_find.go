@@ -22,7 +22,7 @@ import (
 
 const noMatches = "No matching files."
 
-var foundTitles = []string{"=PATH", ">SIZE", "=MODIFIED", "=SNAPSHOT"}
+var foundTitles = []string{"PATH", ">SIZE", "MODIFIED", "SNAPSHOT"}
 
 // runFileFind searches one share if the first of two arguments names it, or the first of more is an absolute path. Otherwise all
 // arguments are words.
@@ -189,7 +189,7 @@ func (s *session) printDeletions(found foundInShares) error {
 	slices.SortFunc(deleted, func(a, b fileapi.FileEntry) int {
 		return cmp.Or(fileapi.NewestDeletionFirst(a, b), strings.Compare(a.Path, b.Path))
 	})
-	t := newTable(append(slices.Clone(foundTitles), "=GONE"), deleted, func(e fileapi.FileEntry) row {
+	t := newTable(append(slices.Clone(foundTitles), "GONE"), deleted, func(e fileapi.FileEntry) row {
 		return row{cells: append(s.entryRow(e.Path, e).cells, s.ago(e.GoneAt))}
 	})
 	var notes []string

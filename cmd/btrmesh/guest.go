@@ -108,7 +108,7 @@ func runGuestList(s *session) error {
 		return err
 	}
 	var notes []string
-	titles := []string{"=NAME", "DIRECTORY", "=STATE", ">USED", ">DELETED", ">QUOTA", ">MIN KEEP", ">SEEN"}
+	titles := []string{"NAME", "DIRECTORY", "STATE", ">USED", ">DELETED", ">QUOTA", ">MIN KEEP", ">SEEN"}
 	t := newTable(titles, a.Value, func(g control.Guest) row {
 		if g.Problem != "" {
 			notes = append(notes, g.Name+": "+g.Problem)

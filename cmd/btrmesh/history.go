@@ -47,7 +47,7 @@ func runTotals(s *session) error {
 		return problem.Usage("--totals covers all local runs, and cannot be used with a filter.")
 	}
 	req := control.TotalsRequest{Range: control.Range(s.text(flagTotals))}
-	return list(s, control.RouteTotals, req, "", []string{"=FROM", ">SENT", ">RECEIVED", ">SUCCEEDED", ">FAILED"}, func(t control.Total) row {
+	return list(s, control.RouteTotals, req, "", []string{"FROM", ">SENT", ">RECEIVED", ">SUCCEEDED", ">FAILED"}, func(t control.Total) row {
 		return row{false, []cell{
 			s.at(t.StartAt), s.bytes(&t.SentBytes), s.bytes(&t.ReceivedBytes), intCell(t.Succeeded), intCell(t.Failed),
 		}}
@@ -70,8 +70,8 @@ func runHistory(s *session) error {
 	}
 	return s.history(control.RouteHistory, req, "No matching runs. Start a task: sudo btrmesh task run TASK --wait",
 		[]string{
-			"APPLIANCE", "=SIDE", "=RUN", "TASK", "WITH", "=STARTED", "?TOOK", "?KIND", "?STREAM", "?DATA", "?META",
-			"?RATE", "RESULT",
+			"APPLIANCE", "SIDE", "RUN", "TASK", "WITH", "STARTED", "?TOOK", "?KIND", "?STREAM", "?DATA", "?META",
+			"?RATE", "~RESULT",
 		})
 }
 
@@ -81,19 +81,19 @@ func runTaskHistory(s *session) error {
 		return err
 	}
 	return s.history(control.RouteHistory, control.HistoryRequest{Task: s.arg(0), Send: true}, "No matching runs.",
-		[]string{"=RUN", "TASK", "WITH", "=STARTED", "?TOOK", "?KIND", "?STREAM", "?RATE", "RESULT"})
+		[]string{"RUN", "TASK", "WITH", "STARTED", "?TOOK", "?KIND", "?STREAM", "?RATE", "~RESULT"})
 }
 
 func (s *session) taskHistory() error {
 	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)},
 		"No matching runs. Start one: sudo btrmesh task run TASK --wait",
-		[]string{"=RUN", "?SNAPSHOT", "=STARTED", "?TOOK", "=KIND", "=SENT", "?DATA", "?META", "?RATE", "RESULT", "?LANES"})
+		[]string{"RUN", "?SNAPSHOT", "STARTED", "?TOOK", "KIND", "SENT", "?DATA", "?META", "?RATE", "~RESULT", "?LANES"})
 }
 
 func runReceiveHistory(s *session) error {
 	return s.history(control.RouteReceiveHistory, control.HistoryRequest{Replica: s.arg(0)},
 		"No matching runs for this replica.",
-		[]string{"=RUN", "?SNAPSHOT", "=RECEIVED", "?TOOK", "FROM", "=WRITTEN", "?DATA", "?META", "?RATE", "RESULT"})
+		[]string{"RUN", "?SNAPSHOT", "RECEIVED", "?TOOK", "FROM", "WRITTEN", "?DATA", "?META", "?RATE", "~RESULT"})
 }
 
 // history requests runs and prints the columns named in titles.
@@ -165,7 +165,7 @@ func runEvents(s *session) error {
 	if err != nil || s.json || req.Follow {
 		return err
 	}
-	t := newTable([]string{"TIME", "TYPE", "WHAT"}, events, func(e control.Event) row {
+	t := newTable([]string{"TIME", "TYPE", "~WHAT"}, events, func(e control.Event) row {
 		return row{false, []cell{s.at(e.Time), textCell(e.Type), textCell(e.Text)}}
 	})
 	return s.list(control.Head{}, nil, t, "No matching events since the daemon started.")

@@ -35,7 +35,7 @@ func noticeState(n control.Notice) string {
 
 func runNoticeList(s *session) error {
 	return list(s, control.RouteNotices, control.None{}, "No notices.",
-		[]string{"=CODE", "=SUBJECT", "=STATE", "TEXT"}, func(n control.Notice) row {
+		[]string{"CODE", "SUBJECT", "STATE", "TEXT"}, func(n control.Notice) row {
 			return row{false, []cell{textCell(n.Code), textCell(n.Subject), textCell(noticeState(n)), textCell(n.Text)}}
 		})
 }

@@ -233,7 +233,7 @@ func runPairDiscover(s *session) error {
 		return err
 	}
 	meshes := map[string]string{control.ThisMesh: "this one", control.AnotherMesh: "another", control.NoMesh: "none yet"}
-	t := newTable([]string{"NAME", "=ID", "ADDRESS", "=MESH"}, a.Value, func(d control.Discovered) row {
+	t := newTable([]string{"NAME", "ID", "ADDRESS", "MESH"}, a.Value, func(d control.Discovered) row {
 		return row{false, []cell{
 			textCell(d.Name), shortID(d.ID), textCell(d.Address),
 			textCell(cmp.Or(meshes[d.Mesh], d.Mesh)),
@@ -250,7 +250,7 @@ func runPairDiscover(s *session) error {
 
 func runPairList(s *session) error {
 	return list(s, control.RouteInvites, control.None{}, "No open invites. Create one: sudo btrmesh pair invite",
-		[]string{"=INVITE", "=CREATED", "=EXPIRES", "RECEIVES INTO", ">QUOTA", "USED BY"}, func(i control.Invite) row {
+		[]string{"INVITE", "CREATED", "EXPIRES", "RECEIVES INTO", ">QUOTA", "USED BY"}, func(i control.Invite) row {
 			usedBy := textCell("")
 			if i.UsedBy != nil { // the joiner has no name until both sides have stored the pairing
 				usedBy = shortID(i.UsedBy.ID)

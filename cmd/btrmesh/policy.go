@@ -159,7 +159,7 @@ func (s *session) policyState(p control.Policy) string {
 func runPolicyList(s *session) error {
 	return list(s, control.RoutePolicies, control.None{},
 		"No policies. Add one: sudo btrmesh policy add everything --all --copies 1 --every 5m",
-		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "STATE"}, func(p control.Policy) row {
+		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "~STATE"}, func(p control.Policy) row {
 			return row{false, []cell{
 				textCell(p.Name), textCell(say.Selection(p)), textCell(s.Targets(p)),
 				s.scheduleCell(p.TaskSettings), textCell(s.policyState(p)),

@@ -141,7 +141,7 @@ func runPoolList(s *session) error {
 		return err
 	}
 	var notes []string
-	titles := []string{"APPLIANCE", "POOL", "PATH", ">SIZE", ">FREE", "=PROFILE", "RECEIVES FROM", ">REPLICAS"}
+	titles := []string{"APPLIANCE", "POOL", "PATH", ">SIZE", ">FREE", "PROFILE", "RECEIVES FROM", ">REPLICAS"}
 	t := newTable(titles, a.Value, func(p control.Pool) row {
 		notes = append(notes, poolNotes(p, "")...)
 		return row{p.Self, []cell{

@@ -4,7 +4,8 @@ import (
 	"io"
 	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/mattn/go-runewidth"
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -136,7 +137,7 @@ func (s *session) withBar(title string, fields []string, fraction float64, isKno
 	figures := "  " + strings.Join(fields, "  ")
 	full := int(fraction * barWidth)
 	bar := "  [" + strings.Repeat("█", full) + strings.Repeat("░", barWidth-full) + "]"
-	if !isKnown || utf8.RuneCountInString(title+bar+figures) > s.err.width {
+	if !isKnown || runewidth.StringWidth(title+bar+figures) > s.err.width {
 		bar = ""
 	}
 	return title + bar + figures

@@ -163,7 +163,7 @@ const noReplica = "No replicas. To accept them from another appliance: sudo btrm
 
 func runReceiveList(s *session) error {
 	return list(s, control.RouteReplicas, control.Where{}, noReplica,
-		[]string{"REPLICA", "TASK", "FROM", "SHARE", "POOL", "=LAST RECEIVE", "=LAG", "STATE"}, func(r control.Replica) row {
+		[]string{"REPLICA", "TASK", "FROM", "SHARE", "POOL", "LAST RECEIVE", "LAG", "~STATE"}, func(r control.Replica) row {
 			return row{false, []cell{
 				textCell(cmp.Or(r.Address, r.Name)), textCell(r.Task), textCell(r.Source), textCell(r.Share),
 				textCell(r.Pool), s.ago(r.LastReceivedAt),
@@ -174,7 +174,7 @@ func runReceiveList(s *session) error {
 
 func runReplicaList(s *session) error {
 	return listOrRead(s, control.RouteReplicaList, replicasOnDisk, control.Where{On: s.text(flagOn)}, noReplica,
-		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "=LAST RECEIVE", "=LAG", "STATE", ">EST. SIZE"}, func(r control.Replica) row {
+		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "LAST RECEIVE", "LAG", "~STATE", ">EST. SIZE"}, func(r control.Replica) row {
 			snapshots, size := textCell(""), textCell("")
 			if r.EstimatedBytes > 0 {
 				size = s.bytes(&r.EstimatedBytes)
@@ -192,7 +192,7 @@ func runReplicaList(s *session) error {
 func runReplicaSnapshots(s *session) error {
 	return listOrRead(s, control.RouteReplicaSnapshots, snapshotsOnDisk, control.SnapshotsRequest{Replica: s.arg(0)},
 		"This replica has no snapshot.",
-		[]string{"=SNAPSHOT", "=TAKEN", "=COMMITTED", ">RUN", ">REFERENCED", "KEPT BY"},
+		[]string{"SNAPSHOT", "TAKEN", "COMMITTED", ">RUN", ">REFERENCED", "KEPT BY"},
 		func(snap control.ReplicaSnapshot) row {
 			kept := textCell(strings.Join(snap.KeptBy, ", "))
 			if snap.Problem != "" {

@@ -108,7 +108,7 @@ func runSnapshotList(s *session) error {
 			}})
 		}
 	}
-	titles := []string{"=SNAPSHOT", "=TAKEN", "=FILES", ">WRITTEN", "=WHERE", "=KEPT BY"}
+	titles := []string{"SNAPSHOT", "TAKEN", "FILES", ">WRITTEN", "WHERE", "KEPT BY"}
 	return s.list(a.Head, a.Raw, newTable(titles, rows, func(r row) row { return r }), "No snapshots yet.")
 }
 

@@ -42,7 +42,7 @@ func runSnapshotDiff(s *session) error {
 	if a.Value.To != nil && s.arg(2) == "" {
 		to += ", because the live share is not here"
 	}
-	t := newTable([]string{"=CHANGE", "=PATH", ">SIZE"}, a.Value.Changes, func(c fileapi.FileChange) row {
+	t := newTable([]string{"CHANGE", "PATH", ">SIZE"}, a.Value.Changes, func(c fileapi.FileChange) row {
 		return row{cells: []cell{textCell(c.Change), fileCell(c.Path, c.File), s.fileSize(c.File)}}
 	})
 	return s.listFiles(a.Head, a.Raw, t, "No differences.", "Comparing "+s.snapshotLabel(a.Value.From)+" with "+to+".")

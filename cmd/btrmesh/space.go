@@ -188,7 +188,7 @@ func (s *session) spaceTable(pools []control.PoolSpace) *table {
 			uses = append(uses, placedUse{pool, use})
 		}
 	}
-	titles := []string{"=APPLIANCE", "=POOL", "=NAME", "=KIND", ">SNAPSHOTS", ">ESTIMATED", "HELD BY"}
+	titles := []string{"APPLIANCE", "POOL", "NAME", "KIND", ">SNAPSHOTS", ">ESTIMATED", "~HELD BY"}
 	return newTable(titles, uses, func(u placedUse) row {
 		return row{false, []cell{
 			textCell(u.pool.Appliance), textCell(u.pool.Pool), textCell(u.Name), textCell(u.Kind), intCell(u.Snapshots),
@@ -207,7 +207,7 @@ func (s *session) poolSpace(p control.PoolSpace) string {
 	}
 	text := plain(s.spaceHeading(p))
 	if len(p.Uses) > 0 {
-		text += newTable([]string{"=NAME", "?KIND", ">SNAPSHOTS", ">USED", "HELD BY"}, p.Uses, func(u control.SpaceUse) row {
+		text += newTable([]string{"NAME", "?KIND", ">SNAPSHOTS", ">USED", "~HELD BY"}, p.Uses, func(u control.SpaceUse) row {
 			return row{false, []cell{
 				textCell(u.Name), textCell(s.SpaceKind(u)), intCell(u.Snapshots), textCell(s.Estimate(u.UsedBytes)), textCell(s.HeldBy(u)),
 			}}

@@ -24,14 +24,14 @@ func (s *session) showFolders(share, folder string) error {
 	}
 	sizes := a.Value
 	if s.json || !s.out.terminal {
-		folders := newTable([]string{"=FOLDER", ">SIZE", ">FILES"}, sizes.Largest, func(f control.FolderSize) row {
+		folders := newTable([]string{"FOLDER", ">SIZE", ">FILES"}, sizes.Largest, func(f control.FolderSize) row {
 			return row{false, []cell{textCell(f.Path), s.bytes(&f.Bytes), intCell(f.Files)}}
 		})
 		return s.list(a.Head, a.Raw, folders, "It has no subfolders.")
 	}
 	text := plain("Largest folders in " + title + "   " + s.fileSum(sizes.Total))
 	if bars := say.FolderBars(sizes); len(bars) > 0 {
-		text += newTable([]string{"FOLDER", ">SIZE", ">FILES", "=PART"}, bars, func(b say.FolderBar) row {
+		text += newTable([]string{"FOLDER", ">SIZE", ">FILES", "PART"}, bars, func(b say.FolderBar) row {
 			return row{false, []cell{textCell(b.Label), s.bytes(&b.Bytes), intCell(b.Files), textCell(sizeBar(b.Percent))}}
 		}).text(s.out, !s.has(flagNoHeader))
 	}

@@ -35,7 +35,7 @@ func (s *session) vaultSpace(v control.VaultSpace) string {
 }
 
 func (s *session) vaultUses(v control.VaultSpace) *table {
-	titles := []string{"=NAME", ">SNAPSHOTS", ">USED"}
+	titles := []string{"NAME", ">SNAPSHOTS", ">USED"}
 	if !v.Measured {
 		return newTable(titles, v.Uses, func(u control.SpaceUse) row {
 			return row{false, []cell{textCell(u.Name), intCell(u.Snapshots), textCell(s.Estimate(u.UsedBytes))}}

@@ -118,7 +118,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 		section("SHARES  "+s.countShares(len(sharecount.Assessed(st.Protection)), len(st.Protection)), s.protectionTable(st), "")
 	}
 	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
-		newTable([]string{"NAME", "=STATE", "ADDRESS", "=RTT", "=VERSION", "=LAST SEEN", "PATH"}, st.Appliances,
+		newTable([]string{"NAME", "STATE", "ADDRESS", "RTT", "VERSION", "LAST SEEN", "PATH"}, st.Appliances,
 			func(a control.Appliance) row {
 				return row{a.Self, []cell{
 					textCell(a.Name), coloured(a.State, a.State), textCell(say.Address(a)),
@@ -130,7 +130,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 		first = strings.Join(stepsOfLoneAppliance(st), "\n    ")
 	}
 	section("SEND  "+say.Tally(len(st.Send), "task", sent),
-		newTable([]string{"TASK", "SHARE", "TARGET", ">EVERY", ">LAG", "STATE"}, st.Send, func(t control.Task) row {
+		newTable([]string{"TASK", "SHARE", "TARGET", ">EVERY", ">LAG", "~STATE"}, st.Send, func(t control.Task) row {
 			state := strings.Join(append([]string{s.Outlook(t, s.now)}, s.Bounds(t.TaskSettings)...), ", ")
 			return row{false, []cell{
 				textCell(t.Name), textCell(t.Share), s.placeCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
@@ -138,7 +138,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 			}}
 		}), first)
 	section("RECEIVE  "+say.Tally(len(st.Receive), "replica", nil),
-		newTable([]string{"REPLICA", "FROM", "POOL", ">LAG", "STATE"}, st.Receive, func(r control.Replica) row {
+		newTable([]string{"REPLICA", "FROM", "POOL", ">LAG", "~STATE"}, st.Receive, func(r control.Replica) row {
 			return row{false, []cell{
 				textCell(cmp.Or(r.Address, r.Name)), textCell(r.Source), textCell(r.Pool),
 				durationCell(r.LagSeconds), coloured(say.Replica(r), r.State),
@@ -146,7 +146,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 		}), "to accept replicas: sudo btrmesh pool allow POOL APPLIANCE")
 	if len(st.Pools) > 0 && len(st.Appliances) > 1 {
 		section("POOLS  "+say.Tally(len(st.Pools), "pool", nil),
-			newTable([]string{"APPLIANCE", "POOL", ">FREE", ">SIZE", "=PROFILE", ">REPLICAS", "=AS OF"}, st.Pools,
+			newTable([]string{"APPLIANCE", "POOL", ">FREE", ">SIZE", "PROFILE", ">REPLICAS", "AS OF"}, st.Pools,
 				func(p control.Pool) row {
 					return row{p.Self, []cell{
 						textCell(p.Appliance), textCell(p.Name), s.bytes(p.FreeBytes), s.bytes(p.SizeBytes), textCell(p.Profile),
@@ -156,7 +156,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 	}
 	if len(st.MeshTasks) > 0 {
 		section("MESH TASKS  "+say.Tally(len(st.MeshTasks), "task", elsewhere),
-			newTable([]string{"APPLIANCE", "TASK", "TARGET", ">EVERY", ">LAG", "STATE", "=AS OF"}, st.MeshTasks,
+			newTable([]string{"APPLIANCE", "TASK", "TARGET", ">EVERY", ">LAG", "~STATE", "AS OF"}, st.MeshTasks,
 				func(t control.MeshTask) row {
 					return row{false, []cell{
 						textCell(t.Appliance), textCell(t.Name), s.placeCell(say.Destination(t.Task)), s.scheduleCell(t.TaskSettings),
@@ -219,7 +219,7 @@ func (s *session) protectionTable(st control.Status) *table {
 		"": control.StateOK, control.Degraded: control.StateLate,
 		control.Critical: control.StateFailed,
 	}
-	return newTable([]string{"SHARE", "SOURCE", "=STATE", ">INTACT", "COPIES (AGE)"}, st.Protection,
+	return newTable([]string{"SHARE", "SOURCE", "STATE", ">INTACT", "COPIES (AGE)"}, st.Protection,
 		func(p control.Protection) row {
 			state := coloured(strings.ReplaceAll(p.State, "_", " "), colours[p.Level])
 			return row{false, []cell{

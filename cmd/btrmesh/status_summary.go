@@ -37,7 +37,7 @@ func (s *session) summary(st control.Status) string {
 	if room := max(minPlaces, summaryLines-len(head)-len(tail)-framing); len(places) > room {
 		shown = places[:room-1] // the last line counts the others
 	}
-	table := newTable([]string{"PLACE", ">SHARES", ">LAG", ">FREE", "STATE"}, shown, func(p say.Place) row {
+	table := newTable([]string{"PLACE", ">SHARES", ">LAG", ">FREE", "~STATE"}, shown, func(p say.Place) row {
 		return row{false, []cell{s.placeCell(p.Name), intCell(p.Shares), durationCell(p.LagSeconds), s.bytes(p.FreeBytes), coloured(p.Text, p.State)}}
 	})
 	text := s.headline(st, head) + "\n" + table.text(s.out, true)
@@ -226,7 +226,7 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 
 // copiesTable lists the copies of a share, and the snapshots on its source.
 func (s *session) copiesTable(share control.ShareStatus, copies []control.Copy) *table {
-	t := &table{titles: []string{"PLACE", ">AGE", ">SNAPSHOTS", "=OLDEST", "STATE"}}
+	t := &table{titles: []string{"PLACE", ">AGE", ">SNAPSHOTS", "OLDEST", "~STATE"}}
 	add := func(appliance, pool string, age *float64, state cell) {
 		count, oldest := textCell(""), textCell("")
 		for _, p := range share.Places {

@@ -3,7 +3,8 @@ package main
 import (
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/mattn/go-runewidth"
 
 	"btrmesh/internal/shell"
 )
@@ -21,16 +22,16 @@ type row struct {
 	cells []cell
 }
 
-// table is the output of a list command. A title prefix of ">" right-aligns its column, and "=" left-aligns
-// it. "?" is like "=", but a narrow terminal omits the column. Only columns without a prefix may be truncated.
+// table is the output of a list command. A title prefix of ">" right-aligns its column. A narrow terminal omits the columns
+// with "?", and shortens those with "~", which must have prose. It never cuts other columns, because owners type their names.
 type table struct {
 	titles []string
 	rows   []row
 }
 
-const titlePrefixes = ">=?"
+const titlePrefixes = ">?~"
 
-func isFlexible(title string) bool { return !strings.ContainsAny(title[:1], titlePrefixes) }
+func isFlexible(title string) bool { return title[0] == '~' }
 
 // newTable makes a table with a row for each item. Cells beyond the titles are not shown.
 func newTable[Item any](titles []string, items []Item, line func(Item) row) *table {
@@ -53,7 +54,7 @@ func (t *table) withHead() []row {
 	return append([]row{head}, t.rows...)
 }
 
-// text formats the table in columns two spaces apart, measured in runes and truncated to fit the screen.
+// text formats the table in columns two spaces apart, and fits it to the screen as far as its titles allow.
 func (t *table) text(s screen, header bool) string {
 	widths := t.widths()
 	if s.width > 0 {
@@ -68,7 +69,7 @@ func (t *table) widths() []int {
 	widths := make([]int, len(t.titles))
 	for _, r := range t.withHead() {
 		for i, c := range r.cells {
-			widths[i] = max(widths[i], utf8.RuneCountInString(c.text))
+			widths[i] = max(widths[i], runewidth.StringWidth(shell.Plain(c.text)))
 		}
 	}
 	return widths
@@ -142,7 +143,7 @@ func (t *table) line(s screen, r row, widths []int) string {
 			continue
 		}
 		text := shorten(shell.Plain(c.text), widths[i])
-		pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text))
+		pad := strings.Repeat(" ", widths[i]-runewidth.StringWidth(text))
 		if t.titles[i][0] == '>' {
 			line += pad + s.paint(c.tone, text) + "  "
 		} else {
@@ -152,13 +153,8 @@ func (t *table) line(s screen, r row, widths []int) string {
 	return strings.TrimRight(line, " ")
 }
 
-// shorten truncates text to width runes, ending with an ellipsis.
-func shorten(text string, width int) string {
-	if utf8.RuneCountInString(text) <= width {
-		return text
-	}
-	return string([]rune(text)[:width-1]) + "…"
-}
+// shorten truncates text to width columns, ending with an ellipsis.
+func shorten(text string, width int) string { return runewidth.Truncate(text, width, "…") }
 
 // tsv formats the table as untruncated tab-separated values with a lower-case header.
 func (t *table) tsv(header bool) string {

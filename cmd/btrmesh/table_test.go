@@ -3,8 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
-	"unicode/utf8"
 
+	"github.com/mattn/go-runewidth"
 	"pgregory.net/rapid"
 )
 
@@ -14,7 +14,7 @@ func tableOf(titles []string, rows ...row) *table {
 
 // sampleTable has a wide column, a number and multi-byte characters.
 func sampleTable() *table {
-	return tableOf([]string{"NAME", ">SIZE", "=ID", "NOTE"},
+	return tableOf([]string{"NAME", ">SIZE", "ID", "~NOTE"},
 		row{true, []cell{
 			textCell("größte"), textCell("10.0 TiB"), textCell("QH3T6YP"),
 			textCell("a note that is longer than the rest of the line"),
@@ -38,16 +38,31 @@ func TestTable_AlignsAndTruncates(t *testing.T) {
 	}
 }
 
+func TestTable_AlignsWideCharactersAndNeverCutsNames(t *testing.T) {
+	tab := tableOf([]string{"SHARE", ">SIZE"},
+		row{cells: []cell{textCell("写真"), textCell("1 B")}},
+		row{cells: []cell{textCell("Vide\u0301os"), textCell("2 B")}},
+		row{cells: []cell{textCell("family-photos"), textCell("3 B")}})
+	want := "" +
+		"    SHARE          SIZE\n" +
+		"    写真            1 B\n" +
+		"    Vide\u0301os          2 B\n" +
+		"    family-photos   3 B\n"
+	if got := printed(tab, 16); got != want {
+		t.Errorf("table is\n%swant\n%s", got, want)
+	}
+}
+
 func TestTable_FitsScreen(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var rows []row
 		for range rapid.IntRange(1, 5).Draw(rt, "rows") {
-			text := rapid.StringMatching(`[a-zä]{0,60}`)
+			text := rapid.StringMatching(`[a-zä写]{0,60}`)
 			rows = append(rows, row{false, []cell{textCell(text.Draw(rt, "a")), textCell(rapid.StringMatching(`[0-9]{1,8}`).Draw(rt, "b")), textCell(text.Draw(rt, "c"))}})
 		}
-		tab := tableOf([]string{"A", ">B", "C"}, rows...)
+		tab := tableOf([]string{"~A", ">B", "~C"}, rows...)
 		for line := range strings.Lines(printed(tab, 40)) {
-			if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > 40 {
+			if n := runewidth.StringWidth(strings.TrimSuffix(line, "\n")); n > 40 {
 				rt.Fatalf("line of %d: %q", n, line)
 			}
 		}
@@ -90,7 +105,7 @@ func TestWantsColour_HonoursOverrides(t *testing.T) {
 
 func TestTable_OmitsOptionalColumnsBeforeTruncating(t *testing.T) {
 	history := table{
-		titles: []string{"=RUN", "?TOOK", "?RATE", "RESULT"},
+		titles: []string{"RUN", "?TOOK", "?RATE", "~RESULT"},
 		rows:   []row{{cells: []cell{textCell("1"), textCell("2s"), textCell("5 MiB/s"), textCell("ok; delta saved 32.0 MiB")}}},
 	}
 	for width, want := range map[int]string{

@@ -186,7 +186,7 @@ func runTaskList(s *session) error {
 	if err != nil {
 		return err
 	}
-	titles := []string{"TASK", "SHARE", "TARGET", ">EVERY", "=ENABLED", "LAST", "=LAG", "STATE", "=LIMIT", "=WINDOW"}
+	titles := []string{"TASK", "SHARE", "TARGET", ">EVERY", "ENABLED", "~LAST", "LAG", "~STATE", "LIMIT", "WINDOW"}
 	hasLimits := func(t control.Task) bool { return t.LimitBytesPerSecond > 0 || t.Window != "" }
 	if s.out.terminal && !slices.ContainsFunc(a.Value, hasLimits) {
 		titles = titles[:8]
@@ -353,7 +353,7 @@ func runTaskConflicts(s *session) error {
 		return err
 	}
 	c := a.Value
-	t := newTable([]string{"=CHANGE", ">SIZE", "=MODIFIED", "FILE"}, c.Files, func(f control.ConflictFile) row {
+	t := newTable([]string{"CHANGE", ">SIZE", "MODIFIED", "FILE"}, c.Files, func(f control.ConflictFile) row {
 		change := "changed"
 		if f.New {
 			change = "new"

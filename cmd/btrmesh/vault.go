@@ -252,7 +252,7 @@ func runVaultList(s *session) error {
 		return err
 	}
 	var notes []string
-	titles := []string{"=NAME", "LOCATION", "=STATE", ">SHARES", ">SNAPSHOTS", ">DAMAGED", ">STORED", ">FREE", ">CHECKED"}
+	titles := []string{"NAME", "LOCATION", "STATE", ">SHARES", ">SNAPSHOTS", ">DAMAGED", ">STORED", ">FREE", ">CHECKED"}
 	t := newTable(titles, a.Value, func(v control.Vault) row {
 		if v.LimitBytesPerSecond != nil {
 			notes = append(notes, "Total bandwidth to vault "+v.Name+" is limited to "+s.Limit(v.LimitBytesPerSecond)+".")

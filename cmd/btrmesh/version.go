@@ -75,7 +75,7 @@ func runVersion(s *session) error {
 // versions lists the version of every appliance.
 func (s *session) versions() error {
 	return list(s, control.RouteVersions, control.None{}, "No appliance is known.",
-		[]string{"APPLIANCE", "=STATE", "=VERSION", "=PROTOCOL", "=AS OF"}, func(v control.ApplianceVersion) row {
+		[]string{"APPLIANCE", "STATE", "VERSION", "PROTOCOL", "AS OF"}, func(v control.ApplianceVersion) row {
 			protocol := intCell(v.Protocol)
 			switch {
 			case v.Protocol == 0:
