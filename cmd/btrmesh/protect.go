@@ -19,7 +19,8 @@ func protectCommand() command {
 			group:   groupSetUp,
 			summary: "Keep copies of all shares, or of the named ones",
 			details: "It creates or extends a policy. A new one keeps one copy every 5 minutes, and an existing one keeps " +
-				"the settings that you omit. On a terminal it shows a preview and asks first. " +
+				"the settings that you omit. A setting changes only the existing copies of the named shares in the named places, " +
+				"and adds copies only for a named share or place that has none. On a terminal it shows a preview and asks first. " +
 				"Here --to also takes the mount point of a disk. A btrfs disk is used as a pool, and any other gets a vault with hourly copies, " +
 				"for which a script needs --yes. Such a disk may be unplugged for 14 days, unless you give --away.",
 			examples: []string{
@@ -102,16 +103,23 @@ func (s *session) showSheets(vaults []control.VaultChange) error {
 // confirmProtect shows the preview. If the change stops tasks or deletes snapshots, a plain yes is not enough.
 func (s *session) confirmProtect(p control.Protected) error {
 	preview := append([]string{"This will " + p.Plan.Would + ":"}, factLines(s.Protected(p))...)
-	if len(p.Archived) > 0 || p.History.Pruning().MayDelete() {
-		return s.confirm("policy", p.Policy.Name, preview...)
+	switch {
+	case len(p.Archived) == 0 && !p.History.Pruning().MayDelete():
+		return s.agree(preview)
+	case p.OfCopies && p.History != nil:
+		return s.confirm("share", p.History.Shares[0].Share, preview...)
 	}
-	return s.agree(preview)
+	return s.confirm("policy", p.Policy.Name, preview...)
 }
 
 func protectedHeadline(p control.Protected) string {
 	switch {
 	case p.Created:
 		return "✓ Added policy " + p.Policy.Name + "."
+	case p.OfCopies && p.Unchanged:
+		return "Nothing changed."
+	case p.OfCopies:
+		return "✓ Changed the settings."
 	case p.Unchanged:
 		return "Policy " + p.Policy.Name + " already does this; nothing changed."
 	}

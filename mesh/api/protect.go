@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Protect creates or extends a policy.
@@ -67,9 +68,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 			done.Demands[i].Room = room
 		}
 	}
-	shown := control.Protected{
-		PolicyChange: a.showPolicyChange(ctx, done.Change, req.Set, nil), Created: done.Created, Vaults: vaults,
-	}
+	shown := control.Protected{PolicyChange: a.showProtected(ctx, done, req.Set), Created: done.Created, OfCopies: done.OfCopies, Vaults: vaults}
 	shown.Caveats = append(bound, shown.Caveats...)
 	for _, t := range done.Unmet.OtherTasks {
 		shown.OtherTasks = append(shown.OtherTasks, t.Name)
@@ -85,10 +84,16 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Uncopied = append(shown.Uncopied, v.Problem+"; for the next step: btrmesh status")
 	}
 	shown.OtherCopies = slices.Concat(disks.others, asSentences(sameNames))
-	shown.HistorySeconds = a.historySeconds(done.Settings)
+	if !done.OfCopies || done.Created {
+		shown.HistorySeconds = a.historySeconds(done.Settings)
+	}
 	switch {
 	case done.Created:
 		shown.Plan = req.Would("add policy %s", done.Name)
+	case done.OfCopies && done.Unchanged:
+		shown.Plan = req.Would("leave the copies as they are")
+	case done.OfCopies:
+		shown.Plan = req.Would("change the settings of copies")
 	case done.Unchanged:
 		shown.Plan = req.Would("leave policy %s as it is", done.Name)
 	default:
@@ -98,6 +103,23 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Plan.Facts = a.style().Protected(shown)
 	}
 	return shown, nil
+}
+
+// showProtected is like showPolicyChange. If the policy does not describe the edited copies, it counts the files that those ignore.
+func (a *API) showProtected(ctx context.Context, done policy.Protected, set task.Patch) control.PolicyChange {
+	if !done.OfCopies || len(done.Placed) > 0 || !setsIgnored(set) {
+		return a.showPolicyChange(ctx, done.Change, set, nil)
+	}
+	var edited []state.Task
+	for _, e := range done.Edits {
+		e.Task.Settings = e.After
+		edited = append(edited, e.Task)
+	}
+	leftOut := a.previewIgnored(ctx, edited...)
+	shown := a.showPolicyChange(ctx, done.Change, task.Patch{}, nil)
+	shown.Ignored = leftOut.files
+	shown.Caveats = append(shown.Caveats, leftOut.caveats...)
+	return shown
 }
 
 // asSentences joins the text of each note to its first hint.
@@ -134,6 +156,7 @@ func (a *API) protectRequest(ctx context.Context, req control.Protect) (policy.R
 		return policy.Request{}, diskTargets{}, err
 	}
 	resolved.JoinRotation = req.JoinRotation
+	resolved.Initial = req.Initial
 	resolved.ToDisks = len(paths) > 0 && len(req.To) == 0
 	resolved.Targets = append(resolved.Targets, disks.targets...)
 	if req.DryRun {

@@ -16,7 +16,7 @@ import (
 func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 	names := slices.DeleteFunc(strings.Split(param(r, "share"), "\n"), func(name string) bool { return name == "" })
 	share := cmp.Or(strings.Join(names, ", "), "all shares")
-	req := control.Protect{SetPolicy: control.SetPolicy{Name: param(r, "policy"), Dry: dryRun}, Names: names}
+	req := control.Protect{SetPolicy: control.SetPolicy{Name: param(r, "policy"), All: len(names) == 0, Dry: dryRun}, Names: names}
 	if to := param(r, "to"); to != "" {
 		req.To = []string{to}
 	}
@@ -45,7 +45,8 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 	}
 	fields = append(fields, settings.choices(s.locale())...)
 	protect := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
-		req.Set = settings.settings().FullPatch() // an edit may lead to another policy, with other defaults
+		req.Set = settings.patch
+		req.Initial = new(settings.settings()) // an edit may lead to another policy, with other defaults
 		req.Dry = dry
 		return s.API.Protect(ctx, req)
 	}
@@ -56,6 +57,9 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 			if err != nil {
 				return nil, err
 			}
+			if say.OnlyEditsCopies(change) {
+				return s.describeCopyEdits(change), nil
+			}
 			facts := slices.Concat([]control.Fact{{Name: "policy", Text: change.Policy.Name}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
 			return append(facts, say.Uncopied(change)...), nil
 		},
@@ -65,9 +69,20 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := protect(ctx, control.Dry{})
+			if say.OnlyEditsCopies(change) {
+				return form.Outcome{Notice: "Saved the settings of " + share, Next: "/shares"}, err
+			}
 			return leadToSheet(form.Outcome{Notice: "Policy " + change.Policy.Name + " protects " + share, Next: policyURL(change.Policy.Name)}, change), err
 		},
 	}, nil
+}
+
+// describeCopyEdits lists the settings that change in existing copies.
+func (s *Server) describeCopyEdits(change control.Protected) []control.Fact {
+	if facts := s.locale().changeFacts(change.History); len(facts) > 0 {
+		return facts
+	}
+	return nothingChanges()
 }
 
 // protectTargetField lets the user name a place. It is needed once there is a vault or a disk, which btrmesh never chooses itself.

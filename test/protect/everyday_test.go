@@ -54,10 +54,8 @@ func TestProtect_LeavesOtherSharesAndTargetsAlone(t *testing.T) {
 		}
 		a.MustProtect(control.SetPolicy{}, "music")
 		hourly := control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(3600))}}
-		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: hourly, Names: []string{"photos"}})
-		meshtest.WantCode(f.T, err, problem.CodePolicyExists)
-		if hint := problem.AsError(err).Hints[0]; hint != "sudo btrmesh task edit tank:photos --every 1h" {
-			f.T.Errorf("hint: %s", hint)
+		if p := a.MustProtect(hourly, "photos").Policy; p.Name != "everything" || p.EverySeconds != 300 || len(p.Exceptions) != 1 {
+			f.T.Errorf("after a setting for one share, the policy is %+v", p)
 		}
 		if more := a.MustProtect(control.SetPolicy{Copies: 2}, "photos"); !more.Created || len(more.Placed) != 1 {
 			f.T.Errorf("a second copy of one share: %+v", more)
@@ -65,7 +63,7 @@ func TestProtect_LeavesOtherSharesAndTargetsAlone(t *testing.T) {
 		a.MustProtect(control.SetPolicy{To: []string{"nas-b"}})
 		a.MustProtect(control.SetPolicy{To: []string{"nas-c"}})
 		a.WantTasks("music-nas-b music-nas-c photos-nas-b photos-nas-c")
-		_, err = a.Protect(a.Ctx(), control.Protect{Names: []string{"photso"}})
+		_, err := a.Protect(a.Ctx(), control.Protect{Names: []string{"photso"}})
 		meshtest.WantCode(f.T, err, problem.CodeShareNotFound)
 	})
 }

@@ -29,12 +29,16 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 		want("", control.SetPolicy{Exclude: []string{"docs/apps/cache", "tank:ph*", "photos/raw/"}})
 
 		a.Set("docs-nas-b", `{"every_seconds":900}`)
-		want("docs-nas-b", control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(300))}})
+		want("docs-nas-b", control.SetPolicy{Name: "everything", Set: task.Patch{EverySeconds: new(int64(300))}})
+		want("", control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(300))}})
+		if got := a.Shown("docs-nas-b").EverySeconds; got != 300 {
+			t.Errorf("docs still runs every %d seconds", got)
+		}
 
 		a.MustAddVault("usb")
 		a.MustProtect(meshtest.HourlyTo("usb"))
 		want("--policy usb", control.SetPolicy{Exclude: []string{"docs"}})
-		want("--policy usb", control.SetPolicy{Set: task.Patch{KeepTarget: new("1 year")}})
+		want("", control.SetPolicy{Set: task.Patch{KeepTarget: new("1 year")}})
 		want("", control.SetPolicy{Name: "usb", Exclude: []string{"docs"}, Set: task.Patch{KeepTarget: new("1 year")}})
 		want("--replace-after", control.SetPolicy{Name: "usb", ReplaceAfterSeconds: new(int64(3600))})
 	})

@@ -144,7 +144,7 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	if change.Unchanged {
 		return change, nil
 	}
-	if !SameRules(old, p) { // a script that repeats or pauses a policy must not accept anyone
+	if !sameSelection(old, p) { // a setting, or a script that repeats or pauses a policy, must not accept anyone
 		if change.Accepted, err = svc.takeConsent(ctx, r, req, p, dry); err != nil {
 			return Change{}, err
 		}
@@ -165,9 +165,13 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 
 // SameRules reports whether two policies are equal apart from being enabled.
 func SameRules(a, b state.Policy) bool {
+	return sameSelection(a, b) && a.ReplaceAfter == b.ReplaceAfter && len(setting.Changed(a.Settings, b.Settings)) == 0
+}
+
+// sameSelection reports whether two policies send the same shares to the same places.
+func sameSelection(a, b state.Policy) bool {
 	sameShares := slices.Equal(a.Shares, b.Shares) && slices.Equal(a.Exclude, b.Exclude)
-	sameHolders := slices.Equal(a.Targets, b.Targets) && a.Copies == b.Copies && a.ReplaceAfter == b.ReplaceAfter
-	return sameShares && sameHolders && len(setting.Changed(a.Settings, b.Settings)) == 0
+	return sameShares && slices.Equal(a.Targets, b.Targets) && a.Copies == b.Copies
 }
 
 // Remove removes a policy. Unless keepTasks is set, it archives its tasks.

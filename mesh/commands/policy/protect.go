@@ -25,7 +25,8 @@ const (
 // Protected is the result of Protect.
 type Protected struct {
 	Change
-	Created bool
+	Created  bool
+	OfCopies bool // it concerns single copies or several policies, so Edits describe it better than Policy, which may be zero
 }
 
 // SharedPolicyError means that a request for some shares would change the settings of others too.
@@ -46,6 +47,7 @@ func (e *DisabledError) Error() string { return "policy " + e.Policy + " is disa
 
 // Protect creates or extends a policy for shares and the patterns of req, or for all shares if there are neither.
 // It never narrows the selection of a policy or takes a target from it, apart from the exclusions in req.
+// A request with a setting changes the copies that it names, and adds others only as described at missingCopies.
 func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req Request, dry bool) (Protected, error) {
 	if req.All && len(shares) > 0 {
 		return Protected{}, problem.Usage("--all cannot be used with the names of shares.")
@@ -68,17 +70,26 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	o := svc.observe(ctx, r)
 	w := wish{Request: req, shares: shares, policies: r.policies, tasks: r.tasks, present: placement.Reconcile(r.policies, o.World, o.tasks)}
 	w.hasPeers = len(svc.Peers.Others()) > 0
-	if w.isPlain() && slices.ContainsFunc(r.policies, svc.staysHere) && svc.hasGranter(ctx, r) {
-		w.passOver = seq.Filter(r.policies, svc.staysHere)
+	var result Protected
+	if w.Name == "" && w.hasSetting() && !w.protectsNothing() {
+		result, err = svc.protectWithSettings(ctx, r, w, dry)
+	} else {
+		result, err = svc.protectWithPolicy(ctx, r, w, dry)
 	}
-	if !selects {
-		w.rotation = w.chooseRotation(seq.Filter(r.policies, svc.RotatesLocalDisks))
-	}
-	chosen, err := w.choose()
 	if err != nil {
 		return Protected{}, err
 	}
-	chosen = w.withTakeOvers(chosen)
+	isRequested := func(pattern string) bool { return slices.Contains(cleanPatterns(req.Exclude), pattern) }
+	result.Unmet.Folders = seq.Filter(result.Unmet.Folders, isRequested)
+	return result, nil
+}
+
+// protectWithPolicy adds or edits the one policy that fits a request best.
+func (svc *Service) protectWithPolicy(ctx context.Context, r records, w wish, dry bool) (Protected, error) {
+	chosen, err := svc.choose(ctx, r, w)
+	if err != nil {
+		return Protected{}, err
+	}
 	result := Protected{Created: r.indexOf(chosen.Name) < 0}
 	if result.Created {
 		result.Change, err = svc.add(ctx, r, chosen, dry)
@@ -89,9 +100,22 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 		return Protected{}, err
 	}
 	result.Unmet.OtherPolicies = w.passedOver(chosen.Name)
-	isRequested := func(pattern string) bool { return slices.Contains(cleanPatterns(req.Exclude), pattern) }
-	result.Unmet.Folders = seq.Filter(result.Unmet.Folders, isRequested)
 	return result, nil
+}
+
+// choose returns the request for the policy that fits w best.
+func (svc *Service) choose(ctx context.Context, r records, w wish) (Request, error) {
+	if w.isPlain() && slices.ContainsFunc(r.policies, svc.staysHere) && svc.hasGranter(ctx, r) {
+		w.passOver = seq.Filter(r.policies, svc.staysHere)
+	}
+	if w.isForAll() && w.Exclude == nil && w.Name == "" {
+		w.rotation = w.chooseRotation(seq.Filter(r.policies, svc.RotatesLocalDisks))
+	}
+	chosen, err := w.choose()
+	if err != nil {
+		return Request{}, err
+	}
+	return w.withTakeOvers(chosen), nil
 }
 
 // RotatesLocalDisks reports whether p is enabled and sends to a disk of this appliance that may be away.

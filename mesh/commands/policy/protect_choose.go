@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
@@ -45,7 +46,8 @@ func (w wish) chooseRotation(rotations []state.Policy) *state.Policy {
 func (w wish) fitsRotation(p state.Policy) bool {
 	staysPluggedIn := w.Set.AwaySeconds != nil && *w.Set.AwaySeconds == 0
 	hasOwnPolicy := slices.ContainsFunc(w.policies, func(other state.Policy) bool { return other.Name != p.Name && w.keepsTargets(other) })
-	return w.ToDisks && len(p.Shares) == 0 && !staysPluggedIn && !hasOwnPolicy
+	changesOtherDisks := wouldChange(w.Set, p.Settings) && !containsAll(w.Targets, p.Targets)
+	return w.ToDisks && len(p.Shares) == 0 && !staysPluggedIn && !hasOwnPolicy && !changesOtherDisks
 }
 
 // canGivePlaceTo reports whether the requested targets may become those of p, which waits in vain for an appliance.
@@ -62,6 +64,9 @@ func (w wish) choose() (Request, error) {
 	if w.Name != "" {
 		if i := slices.IndexFunc(w.policies, func(p state.Policy) bool { return p.Name == w.Name }); i >= 0 {
 			return w.extendNamed(w.policies[i])
+		}
+		if _, addsCopies := w.missingCopies(); w.isForAll() && w.hasSetting() && !addsCopies && !w.protectsNothing() {
+			return Request{}, problem.Usage("there is no policy %.63q. To add it, name its shares or give --all.", w.Name).Hint("btrmesh policy list")
 		}
 		return w.continuing(w.create(w.Name)), nil
 	}

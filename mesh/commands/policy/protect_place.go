@@ -96,10 +96,7 @@ func (w wish) withTakeOvers(req Request) Request {
 	if !w.setsPlaces() {
 		return req
 	}
-	requested := state.Policy{Shares: cleanPatterns(w.Shares), Exclude: req.Exclude}
-	for _, s := range w.shares {
-		requested.Shares = append(requested.Shares, literals(s)[0])
-	}
+	requested := state.Policy{Shares: w.patterns(), Exclude: req.Exclude}
 	req.asked = w.Set
 	req.takesOver = seq.Filter(w.tasks, func(t state.Task) bool {
 		isOthers := t.Policy != req.Name && w.isMaintained(t)

@@ -44,7 +44,11 @@ func (w wish) extendNamed(p state.Policy) (Request, error) {
 	case !w.canJoin(p):
 		return Request{}, problem.Usage("policy %s cannot include these shares; without --policy, they get their own.", p.Name)
 	}
-	return w.extend(p)
+	req, err := w.extend(p)
+	if w.hasSetting() {
+		req.All = w.All
+	}
+	return req, err
 }
 
 // extend returns the edit that adds the requested shares to p.
@@ -97,6 +101,9 @@ func (w wish) create(name string) Request {
 	req := w.Request
 	req.Name = name
 	req.Set = w.settingsForNewTargets()
+	if w.Initial != nil {
+		req.Set = w.Set.Apply(*w.Initial).FullPatch()
+	}
 	req.All = w.isForAll()
 	req.Shares = slices.Clone(w.Shares)
 	for _, s := range w.shares {

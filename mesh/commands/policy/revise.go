@@ -30,6 +30,9 @@ func (r records) planRevisions(old, p state.Policy, req Request) (revisions []ta
 		}
 		before := r.effectiveOf(t, old)
 		followed, kept := before.Follow(p.Settings)
+		if req.imposes {
+			followed, _ = followed.Take(p.Settings, req.Set) // Unmet names the tasks that keep their history
+		}
 		after, err := withExceptions(t, followed, req.Exceptions)
 		if err != nil {
 			return nil, err

@@ -82,9 +82,8 @@ func (w wish) passedOver(chosen string) (others []state.Policy) {
 		copiesExcluded := slices.ContainsFunc(w.present.Goals, func(g placement.Goal) bool {
 			return g.Policy == p.Name && model.MatchesShare(cleanPatterns(w.Exclude), g.Share.PoolName, g.Share.Name)
 		})
-		lacksSettings := (w.isForAll() || w.isCoveredBy(p)) && wouldChange(w.Set, p.Settings)
 		excludesRequested := len(w.remainingExclusions(p)) < len(p.Exclude)
-		if p.Name != chosen && !p.Disabled && (copiesExcluded || excludesRequested || lacksSettings) {
+		if p.Name != chosen && !p.Disabled && (copiesExcluded || excludesRequested) {
 			others = append(others, p)
 		}
 	}

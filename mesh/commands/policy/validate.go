@@ -48,6 +48,9 @@ type Request struct {
 	ToDisks      bool     // for Protect: Targets were given as mount points, so they are disks that may be unplugged
 	PlannedPools []string // for a dry run of Protect: the pools of the vaults that would be created first
 
+	Initial *task.Settings // for Protect: the settings of a new policy that Set omits; nil for the defaults
+
+	imposes   bool         // Set also applies to the tasks that deviate from a value which the policy already has
 	takesOver []state.Task // of other policies; see withTakeOvers
 	asked     task.Patch   // the settings that change in those
 }

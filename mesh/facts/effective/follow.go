@@ -3,6 +3,7 @@ package effective
 import (
 	"slices"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state/task"
@@ -13,9 +14,18 @@ import (
 // An edited setting replaces the task's value, unless that would cost history which the owner has given this copy. An edit that
 // only lengthens the policy's history shortens none at all.
 func (e Settings) Follow(edited task.Settings) (next Settings, kept []setting.Setting) {
+	return e.follow(edited, setting.Changed(e.Policy, edited))
+}
+
+// Take is like Follow for the settings that a patch names, even if the policy has those values already.
+func (e Settings) Take(wanted task.Settings, patch task.Patch) (next Settings, kept []setting.Setting) {
+	return e.follow(wanted, seq.Filter(setting.All, func(s setting.Setting) bool { return s.IsIn(patch) }))
+}
+
+func (e Settings) follow(edited task.Settings, settings []setting.Setting) (next Settings, kept []setting.Setting) {
 	next = e
 	next.Policy = edited
-	for _, s := range setting.Changed(e.Policy, edited) {
+	for _, s := range settings {
 		switch {
 		case s.Kind == setting.Retention && e.keepsRetention(s, edited):
 			next.Settings = extended(s, next.Settings, edited)

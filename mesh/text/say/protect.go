@@ -17,6 +17,9 @@ const maxListedCopies = 12
 
 // Protected describes a policy and the effects of creating or extending it.
 func (s Style) Protected(p control.Protected) []control.Fact {
+	if OnlyEditsCopies(p) {
+		return slices.Concat(IgnoredFiles(p.Ignored, s.Units.Size), archivedTasks(p.Archived), s.EditedHistory(p.History))
+	}
 	selected, _ := s.Selected(p.Policy)
 	facts := []control.Fact{
 		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), quantity.Count(selected, "share"))},
@@ -60,6 +63,10 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	}
 	return s.forOwner(facts, p.History)
 }
+
+// OnlyEditsCopies reports whether a description of the policy would misstate p, because it has changed existing copies
+// that the policy does not have, or only some that it has.
+func OnlyEditsCopies(p control.Protected) bool { return p.OfCopies && !p.Created && len(p.Placed) == 0 }
 
 // Uncopied lists the data that a policy cannot copy.
 func Uncopied(p control.Protected) (facts []control.Fact) {
