@@ -37,6 +37,7 @@ func TestFailure_StaysUntilARunSucceeds(t *testing.T) {
 				a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
 				a.WantSyncFailure("photos")
 				m.WantAlerts(2*time.Minute, "nas-a critical task.no_space")
+				m.WantAlerts(5*time.Minute, "nas-b degraded share.late", "nas-c degraded share.late")
 
 				m.B.Volume.Slow(4 << 10)
 				a.UntilRunning(task)
@@ -50,7 +51,7 @@ func TestFailure_StaysUntilARunSucceeds(t *testing.T) {
 				m.B.Fake.Heal()
 				m.B.Volume.Slow(0)
 				a.Trigger(task, false)
-				m.WantAlerts(10*time.Minute, "nas-a resolved task.no_space")
+				m.WantAlerts(10*time.Minute, "nas-a resolved task.no_space", "nas-b resolved share.late", "nas-c resolved share.late")
 				m.B.WantReplicaOf(a, "photos")
 			})
 		})

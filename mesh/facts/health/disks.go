@@ -61,7 +61,9 @@ func (p Protection) waitsForDisk(inv *inventory.Inventory) bool {
 	if slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Settings.AwayMode == task.AwayWarn }) {
 		return false
 	}
-	shouldBeCurrent := func(t inventory.Task) bool { return !t.Settings.MayBeAway() || (t.Failing && !inv.IsAway(t)) }
+	shouldBeCurrent := func(t inventory.Task) bool {
+		return !t.Settings.MayBeAway() || ((t.Failing || t.Behind) && !inv.IsAway(t))
+	}
 	suffices := func(c Copy) bool { return c.Excused && c.IsWhole() }
 	return !slices.ContainsFunc(p.Tasks, shouldBeCurrent) && slices.ContainsFunc(p.Copies, suffices)
 }
@@ -132,7 +134,7 @@ func diskState(inv *inventory.Inventory, holder inventory.Member, tasks []invent
 		c, _ := inv.Copy(t.Route())
 		isIntact := c.State == inventory.Intact || c.State == inventory.Unconfirmed // the key has a warning of its own
 		isCurrent := isIntact && Lateness(now.Sub(inv.AsOf(c)), t.Settings) == OK
-		return !isCurrent || t.Failing || (c.Offline && !pool.Complete)
+		return !isCurrent || t.Failing || t.Behind || (c.Offline && !pool.Complete)
 	}
 	hasWork := func(t inventory.Task) bool {
 		c, _ := inv.Copy(t.Route())

@@ -31,7 +31,7 @@ const (
 	Away          Status = "away"           // no copy is current, but one on a disk that may be unplugged is not due yet
 	Pending       Status = "pending"        // the first copy of this subvolume is not confirmed yet
 	NoCopy        Status = "no_copy"        // no intact copy exists
-	Late          Status = "late"           // every intact copy is too old
+	Late          Status = "late"           // every intact copy is too old, or lacks a change that a run has failed to copy
 	Offline       Status = "offline"        // the current copies cannot be confirmed
 	Incomplete    Status = "incomplete"     // the copies omit nested subvolumes
 	Uncovered     Status = "uncovered"      // clients see files that are not in the share, as through a mount
@@ -86,6 +86,7 @@ type Copy struct {
 	inventory.Copy
 	Age      time.Duration
 	Lateness Severity
+	Behind   bool     // it lacks a change that a run has failed to copy, and is therefore late at any age
 	Away     bool     // its disk may be unplugged, and is
 	Stopped  bool     // its task no longer runs, while the share has others
 	Overdue  bool     // it is Away and older than its task allows
@@ -230,6 +231,10 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 			settings = p.Tasks[0].Settings
 		}
 		c.Lateness = Lateness(c.Age, settings)
+		c.Behind = !c.Offline && isBehind(reported, p.Tasks)
+		if c.Behind {
+			c.Lateness = max(c.Lateness, Degraded)
+		}
 		c.IgnoredUncopied = loss.Elsewhere(inv, now.Add(-MaxReportAge)).LacksCopyOfIgnored(reported)
 		c.Missing = missingParts(inv, excusedParts(inv, p, reported), reported, partsOf(c, p.Tasks), maxNestingDepth)
 		isComplete := c.State == inventory.Intact && len(c.Missing) == 0 // a missing part may bring files
@@ -239,6 +244,17 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 		copies = append(copies, c)
 	}
 	return copies
+}
+
+// isBehind reports whether c lacks a change that a run of one of the share's tasks has failed to copy. A copy that none of them
+// writes has the change only if it equals one that has.
+func isBehind(c inventory.Copy, tasks []inventory.Task) bool {
+	if i := slices.IndexFunc(tasks, func(t inventory.Task) bool { return t.Route() == c.Route() }); i >= 0 {
+		return tasks[i].Behind
+	}
+	lacksChange := func(t inventory.Task) bool { return t.Behind }
+	vouches := func(t inventory.Task) bool { return !t.Behind && t.Base == c.Snapshot }
+	return slices.ContainsFunc(tasks, lacksChange) && !slices.ContainsFunc(tasks, vouches)
 }
 
 // isDirect reports whether c was sent from the share itself.

@@ -127,6 +127,11 @@ func TestAssess(t *testing.T) {
 		want   string // the status of each share; "!" marks Critical
 	}{
 		"healthy":                      {func(*mesh) {}, "safe"},
+		"failure without a change":     {func(m *mesh) { m.task.Failing = true }, "safe"},
+		"change refused":               {func(m *mesh) { m.task.Behind = true }, "late"},
+		"change refused, and relayed":  {func(m *mesh) { m.task.Behind = true; m.copyToC(nasB) }, "late"},
+		"change refused by a disk":     {func(m *mesh) { m.task.Behind, m.task.Settings.AwaySeconds = true, 3600 }, "late"},
+		"change is in another place":   {func(m *mesh) { m.addDailyCopy(task.Active); m.b.Online, m.a.Tasks[0].Behind = true, true }, "safe"},
 		"renamed":                      {func(m *mesh) { m.task.ShareName = "other" }, "safe"},
 		"disabled":                     {func(m *mesh) { m.task.Phase = task.Disabled; m.age(time.Hour) }, ""},
 		"first run":                    {func(m *mesh) { m.b.Copies, m.task.CommittedAt = nil, time.Time{} }, "pending"},

@@ -32,6 +32,7 @@ func (t Task) withoutProgress() Task {
 	t.Due = false
 	t.Searched = 0
 	t.Failing = false
+	t.Behind = false
 	t.Failure = ""
 	t.TargetOff = false
 	t.FirstCopy = ""

@@ -108,6 +108,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, table s
 		_, err := pool.Subvolume(g.Share.Subvolume)
 		return errors.Is(err, fs.ErrNotExist)
 	})
+	svc.markBehind(ctx, pool, tasks, resolved, report)
 	if len(resolved) > 0 {
 		others := maps.Clone(list())
 		maps.DeleteFunc(others, func(_ string, share btrfs.Share) bool { return hasTask[share.UUID] })

@@ -61,6 +61,7 @@ type Task struct {
 	Failure     string     `json:"failure,omitempty"`    // why, unless the connection was lost
 	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
 	FirstCopy   FirstCopy  `json:"first_copy,omitempty"`
+	Behind      bool       `json:"behind,omitempty"` // Base lacks a change that a run to any place has failed to copy
 
 	Searched openfiles.Checked `json:"searched,omitempty"` // set while its handover looks for open files
 

@@ -196,6 +196,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		if best.Offline {
 			text += " (" + svc.lastSeen(best) + ")"
 		}
+		if best.Behind {
+			text += ", and a run has failed to copy the later changes"
+		}
 		return text
 	case health.Offline:
 		lost := offlineCopy(p)

@@ -187,9 +187,10 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	if err != nil {
 		return r, err
 	}
-	safe := map[btrfs.UUID]bool{}
+	canWait := map[btrfs.UUID]bool{} // the alerts about the tasks of these shares
 	for _, p := range r.Shares {
-		safe[p.Share.Subvolume] = p.Severity == health.OK
+		mayCatchUp := p.Status == health.Late && p.Severity == health.Degraded && p.BestCopy().Behind // with the next retry
+		canWait[p.Share.Subvolume] = p.Severity == health.OK || mayCatchUp
 	}
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err != nil {
@@ -202,7 +203,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	svc.offerRemovals(list, inv, r.Appliances, svc.Now())
 	tasks := withStandingFailures(r.Tasks)
 	moves := svc.moveConditions(tree)
-	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, safe)
+	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, canWait)
 	scopeAppliances(list)
 	svc.scopeTasks(list, inv, tasks)
 	list = append(list, svc.guardConditions(tree)...) // after withTasks, because their alerts cannot wait

@@ -40,7 +40,7 @@ func withStandingFailures(tasks []control.Task) []control.Task {
 
 // withTasks adds the late, failed and refused tasks to list. A task whose cause is already
 // listed is mentioned in that condition.
-func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UUID]bool) []control.Condition {
+func withTasks(list []control.Condition, tasks []control.Task, canWait map[btrfs.UUID]bool) []control.Condition {
 	for i := range list {
 		list[i].CanWait = list[i].Level != control.Critical
 	}
@@ -54,7 +54,7 @@ func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UU
 		if !ok {
 			continue
 		}
-		own.CanWait = safe[t.ShareUUID]
+		own.CanWait = canWait[t.ShareUUID]
 		cause := slices.IndexFunc(list, func(c control.Condition) bool { return stops(c, t) })
 		if cause < 0 {
 			own.Text += ": " + cmp.Or(t.Reason, "the next run has started") + "."
