@@ -109,9 +109,9 @@ func (s *session) fileRestoreLines(r fileapi.FileRestore) []string {
 	case r.MissingOnly:
 		return s.missingLines(r)
 	case !r.Done && r.Overwrites:
-		return []string{"Would overwrite " + what + " (nothing changed)"}
+		return append([]string{"Would overwrite " + what + " (nothing changed)"}, earlierNote(r)...)
 	case !r.Done:
-		return []string{"Would restore " + what + " (nothing changed)"}
+		return append([]string{"Would restore " + what + " (nothing changed)"}, earlierNote(r)...)
 	}
 	figures := []string{s.Units.Size(r.DoneBytes)}
 	if r.Type == fileapi.FileDirectory {
@@ -126,7 +126,14 @@ func (s *session) fileRestoreLines(r fileapi.FileRestore) []string {
 		figures = append(figures, s.Units.Size(r.ClonedBytes)+" reflinked")
 	}
 	lines := []string{"✓ Restored " + what + ": " + strings.Join(figures, ", ") + "."}
-	return append(lines, restoreNotes(r)...)
+	return slices.Concat(lines, earlierNote(r), restoreNotes(r))
+}
+
+func earlierNote(r fileapi.FileRestore) []string {
+	if r.EarlierPaths == 0 {
+		return nil
+	}
+	return []string{detail("with", say.EarlierPaths(r))}
 }
 
 func restoreNotes(r fileapi.FileRestore) (lines []string) {

@@ -66,6 +66,15 @@ func (h *history) missedAt(ctx context.Context, name string, last *snapshot) tim
 	})
 }
 
+// wasGoneBefore reports whether an entry was deleted before the time from which a request wants deletions reversed.
+func (h *history) wasGoneBefore(ctx context.Context, seen sighting, since time.Time) bool {
+	if since.IsZero() {
+		return false
+	}
+	gone := h.missedAt(ctx, seen.Entry.Path, seen.snapshot)
+	return !gone.IsZero() && !gone.After(since)
+}
+
 // firstTimeAfter returns the first credible time of an accepted snapshot after s that counts, or zero if there is none.
 func (h *history) firstTimeAfter(s *snapshot, counts func(next *snapshot) bool) time.Time {
 	position, _ := slices.BinarySearchFunc(h.snapshots, s, newestFirst)

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
@@ -29,11 +30,21 @@ func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start 
 		if err != nil {
 			return control.None{}, err
 		}
+		mayBeOutdated := h.isIncomplete()
+		if req.At == "" {
+			if t, err = t.withEarlier(ctx, time.Time{}); err != nil {
+				return control.None{}, err
+			}
+		}
 		if err := t.settle(ctx, false); err != nil {
 			return control.None{}, err
 		}
-		if h.isIncomplete() { // a download has no way to deliver both the data and an error
+		if mayBeOutdated { // a download has no way to deliver both the data and an error
 			return control.None{}, t.refuseUncertain()
+		}
+		t.warnings = append(t.warnings, t.earlier.failures...)
+		if h.isIncomplete() {
+			t.warnings = append(t.warnings, "not every place could be searched for files that were deleted earlier")
 		}
 		h.noteGaps(ctx)
 		a := fileapi.Attachment{Name: shell.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
@@ -80,6 +91,9 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 	}
 	warnings := slices.Clone(t.warnings)
 	empty := result.stubs
+	if err := t.archiveEarlier(ctx, nil, archive, empty); err != nil {
+		return err
+	}
 	for _, p := range t.parts {
 		content, found := t.contents[p]
 		switch {
@@ -92,6 +106,9 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 			delete(empty, p.Path)
 			for stub := range inner.stubs {
 				empty[path.Join(p.Path, stub)] = true
+			}
+			if err := t.archiveEarlier(ctx, p, archive, empty); err != nil {
+				return err
 			}
 			warnings = append(warnings, p.warnings()...)
 		case p.HasExactPath():
@@ -115,4 +132,25 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 		}
 	}
 	return archive.Finish()
+}
+
+// archiveEarlier adds the earlier entries of a part or, for nil, of the outer share. It notes their placeholders in empty.
+func (t tree) archiveEarlier(ctx context.Context, p *part, archive *filetree.Archive, empty map[string]bool) error {
+	for _, e := range t.earlier.entries[p] {
+		sink := shiftedSink{archive, shift{here: e.at, there: "."}}
+		if e.isBare {
+			if err := sink.Entry(e.root.Entry); err != nil {
+				return err
+			}
+			continue
+		}
+		result, err := e.fetch(ctx, sink, ctx.Err, nil)
+		if err != nil {
+			return err
+		}
+		for stub := range result.stubs {
+			empty[path.Join(e.at, stub)] = true
+		}
+	}
+	return nil
 }

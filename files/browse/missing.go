@@ -45,6 +45,7 @@ type refilling struct {
 	refs      filetree.Paths    // left out, because git has packed them
 	moved     map[string]string // see noteMoves; by the former path in the share
 	split     map[string]bool   // the directories above those, if they are left out
+	counted   map[string]bool   // the paths in the result
 	deletions deletions
 	failures  []string
 	hints     []string // for the databases among the failures
@@ -66,6 +67,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	f := refilling{restoring: r, req: req, spelling: newSpelling(dir, system), passed: map[string]*snapshot{}}
 	f.moved = map[string]string{}
 	f.split = map[string]bool{}
+	f.counted = map[string]bool{}
 	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
 	h := r.history
 	snapshots := h.currentSince(r.status.SinceAt, h.finishedSnapshots())
@@ -195,7 +197,7 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 		return nil
 	case dest.MissingParents > 0 && !f.split[path.Dir(name)]: // a missing parent stands for its contents
 		return nil
-	case f.wasGoneBefore(ctx, h, seen):
+	case h.wasGoneBefore(ctx, seen, f.status.SinceAt):
 		return nil
 	case f.passesOver(h, seen.snapshot):
 		f.passed[name] = seen.snapshot
@@ -206,15 +208,6 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 		return nil
 	}
 	return f.refill(ctx, h, name, seen, dest)
-}
-
-// wasGoneBefore reports whether an entry of h was deleted before the time from which the request wants deletions reversed.
-func (f *refilling) wasGoneBefore(ctx context.Context, h *history, seen sighting) bool {
-	if f.status.SinceAt.IsZero() {
-		return false
-	}
-	gone := h.missedAt(ctx, seen.Entry.Path, seen.snapshot)
-	return !gone.IsZero() && !gone.After(f.status.SinceAt)
 }
 
 // refill restores a missing path of the share, and records the outcome.
@@ -280,6 +273,10 @@ func (f *refilling) noteRestored(name, rel string, seen *snapshot, gone time.Tim
 	if f.req.DryRun {
 		f.passed[name] = seen
 	}
+	if slices.ContainsFunc(nesting.Parents(name), func(dir string) bool { return f.counted[dir] }) {
+		return // the directory stands for it, as in a dry run
+	}
+	f.counted[name] = true
 	if f.req.At == "" { // otherwise later snapshots may have it too
 		f.deletions.add(shell.EscapePath(rel), seen, gone)
 	}

@@ -24,6 +24,8 @@ type part struct {
 	history *history          // nil unless it was found
 	ages    map[*snapshot]int // for each of own, that of the newest outer snapshot to which it belongs
 	own     []*snapshot       // those that belong to the outer snapshots, newest first
+
+	isEarlier bool // it was deleted before the folder around it; see withEarlier
 }
 
 // parts returns the nested subvolumes below the requested path in some snapshots, outer ones first.
@@ -123,6 +125,9 @@ func leftEmpty(name string) string {
 // warnings says how the snapshot of a part that was found differs from the expected one.
 func (p *part) warnings() []string {
 	var list []string
+	if p.isEarlier {
+		return nil
+	}
 	if !p.Exact {
 		list = append(list, shell.EscapePath(p.Path)+" is from snapshot "+p.Snapshot.Name)
 	}

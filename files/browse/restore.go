@@ -69,6 +69,11 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	if overwrites && !req.Overwrite {
 		return fail.FileExists(dest.name)
 	}
+	if req.At == "" && !missingOnly && !isDone {
+		if t, err = t.withEarlier(ctx, since); err != nil {
+			return err
+		}
+	}
 	if err := t.settle(ctx, unchanged || accept.damage || (missingOnly && req.At == "")); err != nil {
 		return err
 	}
@@ -89,7 +94,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	r.left = map[string]bool{}
 	r.status = fileapi.FileRestore{
 		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: overwrites,
-		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly, SinceAt: since,
+		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly, SinceAt: since, EarlierPaths: t.earlier.count,
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
 	r.warn(FutureWarning(req.At, b.Now))
@@ -134,6 +139,20 @@ func (r *restoring) shortfall(tense string) error {
 	switch {
 	case !r.skipped.IsZero():
 		e = fail.FilesSkipped(r.dest.name, r.skipped.Files, r.skipped.More)
+	case len(r.earlier.failures) > 0:
+		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored without %s.",
+			r.dest.name, tense, quantity.Count(int64(len(r.earlier.failures)), "deleted path"))
+		for _, failure := range r.earlier.failures[:min(len(r.earlier.failures), maxNamedPaths)] {
+			e = e.Fact("%s", failure)
+		}
+	case r.history.isIncomplete() && r.earlier.isSought:
+		to := r.dest.name
+		if r.history.isOriginalPlace(r.dest) {
+			to = ""
+		}
+		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored, but not every place could be searched for its files.",
+			r.dest.name, tense).
+			Hint(missingCommand(r.history, r.dest, fileapi.RestoreFile{To: to}) + "  # once every place is available again")
 	case r.history.isIncomplete() && r.status.MissingOnly:
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s in %s %s restored, but not every place could be searched.",
 			quantity.Count(r.status.MissingPaths, "missing path"), r.dest.name, pluralTense(tense, r.status.MissingPaths)).

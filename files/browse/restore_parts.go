@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,7 @@ func (r *restoring) canRecreate() bool {
 	}
 	isAtOwnPath := slices.Contains(share.Addresses, shell.UnescapePath(r.dest.name))
 	isFree := !r.dest.Exists && r.dest.MissingParents == 0
-	mixesTimes := slices.ContainsFunc(r.parts, func(p *part) bool { return p.State == nesting.Found && !p.Exact })
+	mixesTimes := slices.ContainsFunc(r.parts, func(p *part) bool { return p.State == nesting.Found && !p.Exact && !p.isEarlier })
 	wasFolder := slices.ContainsFunc(r.root.snapshot.holders, func(at *holder) bool { return at.shift.there != "." })
 	return !wasFolder && isAtOwnPath && isFree && !mixesTimes
 }
@@ -64,6 +65,20 @@ func (r *restoring) recreate(ctx context.Context) error {
 	}
 	r.finished.Entries++
 	r.finished.Bytes += bytes
+	r.dest.Exists = true // the rest goes into the live tree
+	if err := r.restoreEarlier(ctx, nil, r.openLive); err != nil {
+		return err
+	}
+	for _, p := range r.parts {
+		if p.isEarlier {
+			err = r.restorePart(ctx, p, r.openLive)
+		} else {
+			err = r.restoreEarlier(ctx, p, r.openLive)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return r.report(filetree.Totals{})
 }
 
@@ -101,7 +116,11 @@ func (r *restoring) warnOfMissing(ctx context.Context, p *part) {
 }
 
 // restoreParts fills the placeholders of the restored tree. Those without a snapshot become empty directories.
+// It also adds the earlier entries of a deleted folder.
 func (r *restoring) restoreParts(ctx context.Context, open opener) error {
+	if err := r.restoreEarlier(ctx, nil, open); err != nil {
+		return err
+	}
 	for _, p := range r.parts {
 		if p.Tentative && !r.stubs[p.Path] {
 			continue // it did not exist at the time
@@ -128,19 +147,41 @@ func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 	return nil
 }
 
-func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err error) {
+func (r *restoring) restorePart(ctx context.Context, p *part, open opener) error {
 	if err := r.makeParentsOf(p, open); err != nil {
 		return err
 	}
-	dest, err := open(p.Path)
+	delete(r.stubs, p.Path)
+	if err := r.restoreInside(ctx, piece{selection: r.contents[p]}, r.browser.Subvolumes, open); err != nil {
+		return err
+	}
+	for _, warning := range p.warnings() {
+		r.warn(warning)
+	}
+	return r.restoreEarlier(ctx, p, open)
+}
+
+// restoreEarlier adds the earlier entries of a part or, for nil, of the outer share.
+func (r *restoring) restoreEarlier(ctx context.Context, p *part, open opener) error {
+	for _, e := range r.earlier.entries[p] {
+		if err := r.restoreInside(ctx, e, false, open); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreInside adds a file or tree to the restored one.
+func (r *restoring) restoreInside(ctx context.Context, e piece, isSubvolume bool, open opener) (err error) {
+	dest, err := open(e.name())
 	if err != nil {
 		return err
 	}
 	defer dest.Close()
-	if dest.MissingParents > 0 || dest.Exists != dest.IsDir {
-		return fmt.Errorf("%s: %w", p.Path, filetree.ErrConflict)
+	if dest.MissingParents > 0 || (dest.Exists && dest.IsDir != e.root.Entry.IsDir()) {
+		return fmt.Errorf("%s: %w", e.name(), filetree.ErrConflict)
 	}
-	dest.Subvolume = r.browser.Subvolumes
+	dest.Subvolume = isSubvolume
 	w, err := filetree.NewWriter(dest)
 	if err != nil {
 		return err
@@ -152,12 +193,13 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err 
 		defer func() { err = r.settleKept(ctx, kept, err) }()
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	delete(r.stubs, p.Path)
-	if _, err := r.stage(ctx, r.contents[p], w, kept); err != nil {
-		return err
+	if e.isBare {
+		err = cmp.Or(w.Entry(e.root.Entry), w.Finish())
+	} else {
+		_, err = r.stage(ctx, e.selection, w, kept)
 	}
-	for _, warning := range p.warnings() {
-		r.warn(warning)
+	if err != nil {
+		return err
 	}
 	if !r.dest.Exists {
 		return w.Commit()
@@ -165,6 +207,6 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err 
 	if err := commit(w, kept); err != nil {
 		return err
 	}
-	r.noteLeft(p.Path, w.Left)
+	r.noteLeft(e.name(), w.Left)
 	return nil
 }

@@ -32,6 +32,7 @@ type tree struct {
 	parts    []*part
 	contents map[*part]selection // of the parts that were found
 	warnings []string
+	earlier  earlier // see withEarlier
 }
 
 // selectTree chooses the snapshots for the requested path. It fails if the result would be incomplete or

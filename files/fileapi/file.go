@@ -219,6 +219,8 @@ type FileRestore struct {
 
 	ResumedBytes int64 `json:"resumed_bytes,omitempty"` // the part of DoneBytes that an interrupted restore had fetched
 
+	EarlierPaths int64 `json:"earlier_paths,omitempty"` // of a deleted folder, those that come from snapshots before Snapshot
+
 	Unchanged     bool   `json:"unchanged,omitempty"`      // there is no other accepted version, so nothing was written
 	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before the restore
 	SavedShare    string `json:"saved_share,omitempty"`    // with MissingOnly, the share to roll back to SavedSnapshot for an undo

@@ -151,10 +151,18 @@ func (f foundFile) IsDeleted() bool {
 // CanRestore reports whether the entry can return to its place without a form.
 func (f foundFile) CanRestore() bool { return f.isLive && f.IsDeleted() }
 
+// RestoreAt returns the restore point to restore from. A folder has none, because its last one may lack some of its files.
+func (f foundFile) RestoreAt() string {
+	if f.IsFolder() {
+		return ""
+	}
+	return f.At
+}
+
 // FormURL leads to the form that restores the entry of a share that is not writable here. It is empty for other shares.
 func (f foundFile) FormURL() string {
 	if f.isLive {
 		return ""
 	}
-	return link(shareURL(f.Share), "do", "restore-file", "file", f.Path, "snapshot", f.At)
+	return link(shareURL(f.Share), "do", "restore-file", "file", f.Path, "snapshot", f.RestoreAt())
 }

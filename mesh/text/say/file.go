@@ -28,6 +28,11 @@ func FileRestored(r fileapi.FileRestore) string {
 	return "Restored " + r.To
 }
 
+// EarlierPaths counts the paths of a deleted folder that its last snapshot lacks.
+func EarlierPaths(r fileapi.FileRestore) string {
+	return quantity.Count(r.EarlierPaths, "path") + " from earlier snapshots, deleted before the folder itself"
+}
+
 // UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
 func UndoRestore(r fileapi.FileRestore) string {
 	if r.SavedFolder != "" {
