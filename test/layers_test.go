@@ -82,6 +82,7 @@ var owners = map[string][]string{
 	"github.com/urfave/cli/v2":           {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2":   {"cmd/btrmesh"},
 	"github.com/gabriel-vasile/mimetype": {"internal/scramble"},
+	"github.com/bep/imagemeta":           {"files/preview"},
 	"golang.org/x/image":                 {"files/preview"},
 	"github.com/pkg/sftp":                {"vault/sftp"},
 	"github.com/minio/minio-go/v7":       {"vault/s3"},

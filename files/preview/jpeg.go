@@ -1,26 +1,11 @@
 package preview
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
 	"image"
+	"image/color"
 	"image/jpeg"
-	"io"
-)
-
-// The JPEG markers that matter before the pixels.
-const (
-	markerBaseline    = 0xc0
-	markerExtended    = 0xc1
-	markerProgressive = 0xc2
-	markerRestart0    = 0xd0
-	markerRestart7    = 0xd7
-	markerStart       = 0xd8
-	markerEnd         = 0xd9
-	markerScan        = 0xda
-	markerExif        = 0xe1
-	markerAdobe       = 0xee
 )
 
 // Limits of an embedded thumbnail, in pixels on its longer side. Cameras use 160, and phones up to 640.
@@ -29,111 +14,39 @@ const (
 	maxEmbeddedSide = 1024
 )
 
-// readJPEGHeader reads the segments before the first scan. It must find the same frame as image/jpeg, which does not
-// reveal the properties that decide its use of memory.
-func readJPEGHeader(r *bufio.Reader) (header, error) {
-	if _, err := r.Discard(2); err != nil {
-		return header{}, err
-	}
-	var frame jpegFrame
-	var meta exif
-	mayBeRGB := false
-	for {
-		marker, segment, err := nextSegment(r)
-		if err != nil {
-			return header{}, err
+// jpegMemory returns the most bytes that image/jpeg allocates for a picture. That depends on properties of its frame which
+// config does not reveal. The frame is the segment in start that has the same size, and the costliest counts if several seem to be.
+func jpegMemory(config image.Config, start []byte) int64 {
+	const markerProgressive, markerToSize, precision, largestBlock = 0xc2, 3, 8, 32
+	size := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16([]byte{precision}, uint16(config.Height)), uint16(config.Width))
+	pixels := paddedPixels(config.Width, config.Height, largestBlock)
+	var most int64
+	for at := markerToSize; at < len(start); at++ {
+		components, isFrame := bytes.CutPrefix(start[at:], size)
+		if !isFrame {
+			continue
 		}
-		switch marker {
-		case markerBaseline, markerExtended, markerProgressive:
-			if frame.components != nil {
-				return header{}, jpeg.FormatError("several frames")
-			}
-			if frame, err = parseFrame(marker, segment); err != nil {
-				return header{}, err
-			}
-		case markerExif:
-			if bytes.HasPrefix(segment, []byte(exifPrefix)) && meta.orientation == 0 && meta.thumbnail == nil {
-				meta = parseExif(segment)
-			}
-		case markerAdobe:
-			const transformAt = 11
-			mayBeRGB = mayBeRGB || len(segment) > transformAt && segment[transformAt] == 0
-		case markerScan:
-			return header{width: frame.width, height: frame.height, decode: jpeg.Decode, decoderBytes: frame.memory(mayBeRGB), exif: meta}, nil
+		total := samples(pixels, components)
+		if start[at-markerToSize] == markerProgressive { // it keeps a coefficient of 4 bytes for each sample
+			total *= 5
 		}
+		most = max(most, total)
 	}
+	if isConverted := config.ColorModel == color.RGBAModel || config.ColorModel == color.CMYKModel; isConverted {
+		most += 4 * pixels
+	}
+	return most
 }
 
-// nextSegment returns the next marker that has data. Like image/jpeg, it skips stray bytes.
-func nextSegment(r *bufio.Reader) (marker byte, data []byte, err error) {
-	for previous := byte(0); ; previous = marker {
-		if marker, err = r.ReadByte(); err != nil {
-			return 0, nil, err
-		}
-		isRestart := markerRestart0 <= marker && marker <= markerRestart7
-		if previous == 0xff && marker != 0xff && marker != 0 && !isRestart {
-			break
-		}
+// samples counts the samples of a picture, given the list of components in its frame. The first has one for each pixel.
+func samples(pixels int64, list []byte) (total int64) {
+	const maxComponents, componentBytes, factorsAt = 4, 3, 2
+	density := func(i int) int64 {
+		factors := list[factorsAt+i*componentBytes]
+		return max(int64(factors>>4)*int64(factors&0xf), 1)
 	}
-	var length uint16 // includes itself
-	if err := binary.Read(r, binary.BigEndian, &length); err != nil {
-		return 0, nil, err
-	}
-	if marker == markerEnd || length < 2 {
-		return 0, nil, jpeg.FormatError("no scan")
-	}
-	data = make([]byte, length-2)
-	_, err = io.ReadFull(r, data)
-	return marker, data, err
-}
-
-// jpegFrame is a start-of-frame segment.
-type jpegFrame struct {
-	width, height int
-	isProgressive bool
-	components    []jpegComponent
-}
-
-type jpegComponent struct {
-	id      byte
-	samples int64 // relative to those of the other components
-}
-
-func parseFrame(marker byte, segment []byte) (jpegFrame, error) {
-	const fixedBytes, componentBytes = 6, 3
-	if len(segment) < fixedBytes+componentBytes {
-		return jpegFrame{}, jpeg.FormatError("short frame")
-	}
-	frame := jpegFrame{
-		height: int(binary.BigEndian.Uint16(segment[1:])), width: int(binary.BigEndian.Uint16(segment[3:])),
-		isProgressive: marker == markerProgressive,
-	}
-	for rest := segment[fixedBytes:]; len(rest) >= componentBytes; rest = rest[componentBytes:] {
-		samples := int64(rest[1]>>4) * int64(rest[1]&0xf)
-		if samples == 0 {
-			return jpegFrame{}, jpeg.FormatError("component without samples")
-		}
-		frame.components = append(frame.components, jpegComponent{id: rest[0], samples: samples})
-	}
-	return frame, nil
-}
-
-// memory returns the bytes that image/jpeg allocates for the frame.
-func (f jpegFrame) memory(mayBeRGB bool) int64 {
-	if len(f.components) == 0 {
-		return 0
-	}
-	const largestBlock = 32
-	pixels := paddedPixels(f.width, f.height, largestBlock)
-	var total int64
-	for _, c := range f.components {
-		total += pixels * c.samples / f.components[0].samples
-	}
-	if f.isProgressive { // it keeps a coefficient of 4 bytes for each sample
-		total *= 5
-	}
-	if isConverted := mayBeRGB || f.components[0].id == 'R' || len(f.components) == 4; isConverted {
-		total += 4 * pixels
+	for i := 0; i < maxComponents && factorsAt+i*componentBytes < len(list) && i < int(list[0]); i++ {
+		total += pixels * density(i) / density(0)
 	}
 	return total
 }

@@ -107,8 +107,7 @@ func (r *Renderer) Picture(ctx context.Context, source Source, size Size) (Pictu
 
 // reduce returns the picture in f, upright and at most of the given size.
 func (r *Renderer) reduce(ctx context.Context, f *file, size Size) (*image.RGBA, error) {
-	var head bytes.Buffer
-	h, err := readHeader(io.TeeReader(io.LimitReader(f, maxHeaderBytes), &head))
+	h, err := readHeader(f)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +127,7 @@ func (r *Renderer) reduce(ctx context.Context, f *file, size Size) (*image.RGBA,
 	if memory >= collectAfterBytes {
 		defer runtime.GC()
 	}
-	whole, err := h.decode(io.MultiReader(&head, f))
+	whole, err := h.decode(io.MultiReader(bytes.NewReader(h.start), f))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
 	}

@@ -22,6 +22,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/bep/imagemeta"
+
 	"btrmesh/test/support/previewtest"
 )
 
@@ -166,6 +168,7 @@ func TestRenderer_ShowsEachFormat(t *testing.T) {
 		"thin PNG":        {encodePNG(t, quarters(4000, 2, red, red, red, red)), "jpeg 320x1 RRRR"},
 		"GIF":             {encodeGIF(t, picture), "jpeg 320x160 RGBW"},
 		"WebP":            {redWebP(640, 480, nil), "jpeg 320x240 RRRR"},
+		"prefixed EXIF":   {redWebP(640, 480, append([]byte("Exif\x00\x00"), turned...)), "jpeg 240x320 RRRR"},
 		"turned WebP":     {redWebP(640, 480, turned), "jpeg 240x320 RRRR"},
 	} {
 		if got := describe(t, sourceOf(c.file), Thumbnail); got != c.want {
@@ -225,7 +228,8 @@ func TestRenderer_RefusesFromTheHeader(t *testing.T) {
 		"progressive JPEG":  {stored{data: previewtest.ProgressiveJPEG(7000, 5000)}, ErrTooLarge},
 		"16-bit PNG":        {stored{data: pngStart(6000, 5000, 16, 0)}, ErrTooLarge},
 		"interlaced PNG":    {stored{data: pngStart(6000, 5000, 8, 1)}, ErrTooLarge},
-		"widest PNG":        {stored{data: pngStart(1<<31-1, 1<<31-1, 16, 1)}, ErrTooLarge},
+		"wide PNG":          {stored{data: pngStart(1<<31-1, 1, 16, 1)}, ErrTooLarge},
+		"widest PNG":        {stored{data: pngStart(1<<31-1, 1<<31-1, 16, 1)}, ErrFormat}, // image/png cannot count its pixels
 		"GIF":               {stored{data: []byte("GIF89a\xff\xff\xff\xff\x00\x00\x00")}, ErrTooLarge},
 		"WebP":              {stored{data: redWebP(16000, 16000, nil)}, ErrTooLarge},
 		"PNG without width": {stored{data: pngStart(0, 10, 8, 0)}, ErrFormat},
@@ -240,7 +244,7 @@ func TestRenderer_RefusesFromTheHeader(t *testing.T) {
 	if _, err := NewRenderer().Picture(t.Context(), sourceOf(small[:len(small)-20]), Thumbnail); !errors.Is(err, ErrFormat) {
 		t.Errorf("a file without its end: %v", err)
 	}
-	endless := stored{data: append([]byte{0xff, markerStart}, make([]byte, 2*maxHeaderBytes)...)}
+	endless := stored{data: append([]byte{0xff, 0xd8}, make([]byte, 2*maxHeaderBytes)...)}
 	if _, err := NewRenderer().Picture(t.Context(), endless.source, Thumbnail); !errors.Is(err, ErrFormat) || endless.sent > maxHeaderBytes+4096 {
 		t.Errorf("a header without an end: %v after %d bytes", err, endless.sent)
 	}
@@ -388,10 +392,11 @@ func FuzzPicture(f *testing.F) {
 }
 
 func FuzzExif(f *testing.F) {
-	f.Add(previewtest.Exif(binary.LittleEndian, 6, []byte("thumbnail")))
-	f.Add(previewtest.Exif(binary.BigEndian, 3, nil))
+	start := []byte{0xff, 0xd8}
+	f.Add(previewtest.WithExif(start, previewtest.Exif(binary.LittleEndian, 6, []byte("thumbnail"))))
+	f.Add(previewtest.WithExif(start, previewtest.Exif(binary.BigEndian, 3, nil)))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if found := parseExif(data); !bytes.Contains(data, found.thumbnail) {
+		if found := readExif(data, imagemeta.JPEG); !bytes.Contains(data, found.thumbnail) {
 			t.Errorf("the thumbnail %q is not in the data", found.thumbnail)
 		}
 	})
