@@ -123,7 +123,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if len(a.Value.Shares) == 0 {
 		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)
 	}
-	return s.block(withNext(s.recoveryResult(a.Value, done), done.Next.Commands())...)
+	return s.block(withNext(s.recoveryResult(a.Value, done), done.Next)...)
 }
 
 // withNext adds the commands that may follow to the lines of a result.
@@ -148,7 +148,7 @@ func (s *session) recoveryResult(plan control.RecoveryPlan, done control.Operati
 func warningsOf(done control.Operation) []string {
 	switch {
 	case done.WarningList != nil:
-		return *done.WarningList
+		return done.WarningList
 	case done.Warning != "":
 		return []string{done.Warning}
 	default:

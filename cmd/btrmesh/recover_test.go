@@ -21,7 +21,7 @@ func TestRecoveryResult_Warnings(t *testing.T) {
 		Share: "docs", Pool: "tank", Newer: []control.NewerSnapshot{{Snapshot: "20261123T100000Z", From: "usb", Task: "docs-usb"}},
 	}}}
 	all := []string{full, planned, lost}
-	done := control.Operation{Warning: strings.Join(all, "; "), WarningList: &all}
+	done := control.Operation{Warning: strings.Join(all, "; "), WarningList: all}
 	for name, c := range map[string]struct {
 		terminal bool
 		done     control.Operation

@@ -254,7 +254,7 @@ func runReplicaRestore(s *session) error {
 		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: s.dry,
 	}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
-		return withNext([]string{"✓ " + say.Restored(r)}, r.Next.Commands())
+		return withNext([]string{"✓ " + say.Restored(r)}, r.Next)
 	})
 }
 
@@ -299,7 +299,7 @@ func runReplicaPromote(s *session) error {
 		default:
 			lines[0] += " To give it a copy: " + r.CopyHint
 		}
-		return withNext(lines, r.Next.Commands())
+		return withNext(lines, r.Next)
 	})
 	if back == 0 || s.dry.DryRun {
 		return err

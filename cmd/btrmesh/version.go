@@ -22,7 +22,7 @@ const (
 	revisionLength   = 12
 )
 
-// buildVersion identifies this build to users and peers, for example "1.2.0+0123456789ab.dirty".
+// buildVersion identifies this build to users and peers, for example "1.3.0+0123456789ab.dirty".
 // A build without version control information has only the release number.
 func buildVersion() string {
 	var settings []debug.BuildSetting

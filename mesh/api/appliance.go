@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/runs"
@@ -110,7 +111,7 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 // fillAppliance adds the details that only "appliance show" displays.
 func (a *API) fillAppliance(shown *control.Appliance, m certs.Member) {
 	now := a.Members.Snapshot()
-	shown.Admitted = NamesOf(now.AdmittedBy(m.ID))
+	shown.Admitted = roster.NamesOf(now.AdmittedBy(m.ID))
 	if !m.AdmittedBy.IsZero() {
 		shown.AdmittedBy = now.Name(m.AdmittedBy)
 	}
@@ -188,7 +189,7 @@ func (a *API) findPeer(tx *state.Tx, given string) (state.Peer, error) {
 	all := append([]certs.Member{{ID: a.Me, Name: a.Name()}}, a.Peers.Others()...)
 	i := slices.IndexFunc(all, func(m certs.Member) bool { return namedByID(m.ID.String(), given) })
 	if i < 0 {
-		name, err := problem.Resolve("appliance", given, NamesOf(all))
+		name, err := problem.Resolve("appliance", given, roster.NamesOf(all))
 		if err != nil {
 			return state.Peer{}, err
 		}

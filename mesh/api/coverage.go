@@ -35,11 +35,8 @@ func appendWarnings(o *control.Operation, warnings []string) {
 	if len(warnings) == 0 {
 		return
 	}
-	if o.WarningList != nil {
-		warnings = slices.Concat(*o.WarningList, warnings)
-	}
-	o.WarningList = &warnings
-	o.Warning = strings.Join(warnings, "; ")
+	o.WarningList = slices.Concat(o.WarningList, warnings)
+	o.Warning = strings.Join(o.WarningList, "; ")
 }
 
 // checkMounts describes the mounts that keep clients from seeing some shares, even if the owner has accepted them. It also
@@ -83,7 +80,7 @@ func (a *API) withMounts(ctx context.Context, o control.Operation, shares ...str
 	}
 	warnings, hints := a.checkMounts(ctx, shares...)
 	appendWarnings(&o, warnings)
-	o.Next = control.NextOf(hints)
+	o.Next = hints
 	if o.Error != nil { // clients show only the error
 		o.Error.Hints = slices.Concat(o.Error.Hints, hints)
 	}
@@ -100,7 +97,7 @@ func (a *API) restoredWithMounts(ctx context.Context, r control.RestoredShare) c
 		warnings = slices.Insert(warnings, 0, r.Warning)
 	}
 	r.Warning = strings.Join(warnings, "; ")
-	r.Next = control.NextOf(hints)
+	r.Next = hints
 	return r
 }
 

@@ -52,9 +52,7 @@ func ruleOf(pattern string, index int, all []countedSubvolume) control.IgnoreRul
 	slices.SortFunc(shares, func(a, b control.IgnoredInShare) int {
 		return cmp.Or(cmp.Compare(a.Share, b.Share), cmp.Compare(a.Pool, b.Pool))
 	})
-	if len(shares) > 0 {
-		rule.ShareList = &shares
-	}
+	rule.Shares = shares
 	return rule
 }
 
@@ -65,7 +63,7 @@ func rootCaveats(patterns []string, all []countedSubvolume) (caveats []string) {
 			continue
 		}
 		affected := slices.DeleteFunc(slices.Clone(all), func(c countedSubvolume) bool { return !c.readsAsWritten(pattern) })
-		if rule := ruleOf(pattern, i, affected); len(rule.Shares()) > 0 {
+		if rule := ruleOf(pattern, i, affected); len(rule.Shares) > 0 {
 			caveats = append(caveats, "the pattern "+pattern+" looks meant for the machine's root, but starts at the top of each share "+
 				"and leaves out files in "+say.IgnoredFolders(rule)+"; remove it if you want them copied")
 		}
@@ -78,10 +76,10 @@ func idleCaveats(rules []control.IgnoreRule, all []countedSubvolume) (caveats []
 	var rooted, others []string
 	for i, r := range rules {
 		rule := ignore.RuleOf(r.Pattern)
-		isExtended := i+1 < len(rules) && strings.HasSuffix(rules[i+1].Pattern, "/"+rule.Glob) && len(rules[i+1].Shares()) > 0
+		isExtended := i+1 < len(rules) && strings.HasSuffix(rules[i+1].Pattern, "/"+rule.Glob) && len(rules[i+1].Shares) > 0
 		namesShare := slices.ContainsFunc(all, func(c countedSubvolume) bool { return !c.readsAsWritten(r.Pattern) })
 		switch {
-		case len(r.Shares()) > 0, isExtended && strings.Contains(rule.Glob, "/"):
+		case len(r.Shares) > 0, isExtended && strings.Contains(rule.Glob, "/"):
 		case !namesShare && ignored.LooksRooted(rule):
 			rooted = append(rooted, r.Pattern)
 		default:

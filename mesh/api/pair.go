@@ -196,7 +196,7 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 	done := control.Joined{
 		Inviter: joined.Inviter.Name, InviterID: joined.Inviter.ID.String(), Address: address, Self: a.Name(),
 		ClockOffsetSeconds: new(joined.ClockOffset.Seconds()), MayWriteInto: cmp.Or(joined.Granted...), MayReceiveInto: grant.PoolName,
-		Appliances: NamesOf(slices.Collect(maps.Values(a.Members.Snapshot().Members))),
+		Appliances: roster.NamesOf(slices.Collect(maps.Values(a.Members.Snapshot().Members))),
 	}
 	done.ThroughGateway = !joined.Via.IsZero()
 	for _, v := range a.Engine.Pools.List() {

@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
 	"btrmesh/internal/step"
+	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/vaultpool"
@@ -179,7 +180,7 @@ func (a *API) freeVaultName(directory string, planned []string) string {
 	if len(base) > maxLength || certs.CheckName(base) != nil {
 		base = "usb"
 	}
-	taken := append(NamesOf(a.Peers.Others()), a.Name())
+	taken := append(roster.NamesOf(a.Peers.Others()), a.Name())
 	for _, v := range a.svc.Vaults.All() {
 		taken = append(taken, v.Name())
 	}

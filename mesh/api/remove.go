@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/certs"
 	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -29,8 +28,8 @@ func (a *API) removeAppliance(p state.Peer, req control.RemoveAppliance) (contro
 		return control.MemberChange{}, err
 	}
 	change := control.MemberChange{
-		Appliance: p.Name, ID: p.ID.String(), Self: p.ID == a.Me, Decided: decided, Also: NamesOf(removal.Also),
-		Stay: NamesOf(removal.Stay), StoppedRuns: int64(removal.StoppedRuns), Plan: req.Would("remove %s from the mesh", p.Name),
+		Appliance: p.Name, ID: p.ID.String(), Self: p.ID == a.Me, Decided: decided, Also: roster.NamesOf(removal.Also),
+		Stay: roster.NamesOf(removal.Stay), StoppedRuns: int64(removal.StoppedRuns), Plan: req.Would("remove %s from the mesh", p.Name),
 	}
 	if req.DryRun {
 		change.Plan.Removal = a.previewRemoval(change, removal)
@@ -41,7 +40,7 @@ func (a *API) removeAppliance(p state.Peer, req control.RemoveAppliance) (contro
 func (a *API) previewRemoval(change control.MemberChange, removal roster.Removal) *control.RemovalPreview {
 	preview := &control.RemovalPreview{
 		Appliance: change.Appliance, ID: change.ID, Self: change.Self, Admitted: change.Stay, Also: change.Also,
-		Held: change.Decided, Members: NamesOf(removal.Members),
+		Held: change.Decided, Members: roster.NamesOf(removal.Members),
 	}
 	for _, t := range removal.Tasks {
 		preview.Tasks = append(preview.Tasks, t.Name)
@@ -63,9 +62,6 @@ func (a *API) HeldAgainst(name string) []string {
 	}
 	return issuers
 }
-
-// NamesOf returns the sorted names of the members in list.
-func NamesOf(list []certs.Member) []string { return roster.NamesOf(list) }
 
 // KeepAppliance keeps a peer as a member locally, even if other members remove it. If req names
 // this appliance, it marks this machine as the rightful owner of a duplicated key.

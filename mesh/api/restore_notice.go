@@ -28,9 +28,7 @@ func joinNotices(notices []restore.Notice) string {
 // setWarnings gives o the notices in both of its forms.
 func setWarnings(o *control.Operation, notices []restore.Notice) {
 	o.Warning = joinNotices(notices)
-	if list := describeNotices(notices); len(list) > 0 {
-		o.WarningList = &list
-	}
+	o.WarningList = describeNotices(notices)
 }
 
 func describeNotices(notices []restore.Notice) []string {

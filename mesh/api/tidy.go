@@ -60,7 +60,7 @@ func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere 
 	for _, member := range result.Elsewhere {
 		next = append(next, shell.Command("next, on %s: ", a.Peers.NameOf(member))+elsewhere)
 	}
-	shown.Next = control.NextOf(next)
+	shown.Next = next
 	if plan != nil && shown.ChangesAnything() {
 		plan.Facts = append(say.Tidying(shown), a.style().DeletedHistory(shown.History)...)
 		shown.Plan = plan

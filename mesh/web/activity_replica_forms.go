@@ -61,7 +61,7 @@ func (s *Server) restoreReplica(r *http.Request) (*form.Form, error) {
 	restore := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		made, err := s.API.RestoreReplica(ctx, req)
 		made.Snapshot = "the restore point of " + s.locale().When(made.TakenAt) // its name is in UTC
-		return form.Outcome{Notice: say.Restored(made), Hints: made.Next.Commands()}, err
+		return form.Outcome{Notice: say.Restored(made), Hints: made.Next}, err
 	}
 	f := &form.Form{
 		Title: "Restore " + s.locale().CopyName(replica.Name), Button: "Restore",
@@ -100,7 +100,7 @@ func (s *Server) promoteReplica(r *http.Request) (*form.Form, error) {
 				req.As = "" // the original name need not follow the rules for new names
 			}
 			made, err := s.API.PromoteReplica(ctx, req)
-			hints := made.Next.Commands()
+			hints := made.Next
 			if made.CopyHint != "" {
 				hints = append(hints, "to give it a copy: "+made.CopyHint)
 			}

@@ -135,7 +135,7 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (form.Outcome, 
 		if warning := j.Operation().Warning; warning != "" {
 			out.Details = append(out.Details, "Warning: "+warning)
 		}
-		out.Hints = append(out.Hints, j.Operation().Next.Commands()...)
+		out.Hints = append(out.Hints, j.Operation().Next...)
 		result := &jobResult{Outcome: out}
 		if err != nil {
 			result.Error = problem.AsError(cmp.Or(context.Cause(own), err))

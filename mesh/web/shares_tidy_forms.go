@@ -60,7 +60,7 @@ func (s *Server) tidyingForm(
 	f.Intro = append(f.Intro, s.locale().lostHistory(would.History)...)
 	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		made, err := run(ctx, control.Dry{DryRun: !would.ChangesAnything()})
-		result := form.Outcome{Notice: success, Hints: made.Next.Commands(), Next: "/shares"}
+		result := form.Outcome{Notice: success, Hints: made.Next, Next: "/shares"}
 		for _, kept := range made.Kept {
 			result.Details = append(result.Details, "Kept "+say.Leftover(kept)+": "+kept.Reason)
 			result.Hints = append(result.Hints, kept.Hints...)

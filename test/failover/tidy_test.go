@@ -38,7 +38,7 @@ func TestTidy_DeletesWhatAFailbackLeaves(t *testing.T) {
 				if first == b.Name {
 					order = []*meshtest.Member{b, a}
 				}
-				if done := tidyUp(order[0]); len(done.Kept) > 0 || len(done.Next.Commands()) != 1 {
+				if done := tidyUp(order[0]); len(done.Kept) > 0 || len(done.Next) != 1 {
 					t.Errorf("the result is %+v", done)
 				}
 				if done := tidyUp(order[1]); len(done.Kept) > 0 || done.Next != nil {

@@ -133,7 +133,7 @@ func TestIgnorePaths_SharesThatRockstorMounts(t *testing.T) {
 		"--ignore", "/mnt2/*/each", "--dry-run", "--json"))
 	var got []string
 	for _, rule := range change.Ignored.Rules {
-		for _, in := range rule.Shares() {
+		for _, in := range rule.Shares {
 			got = append(got, fmt.Sprint(rule.Pattern, " ", in.Pool, ":", in.Share, " ", in.Folders, " ", in.Files))
 		}
 	}

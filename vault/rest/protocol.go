@@ -16,7 +16,7 @@ import "errors"
 // ErrDiskFull accompanies backend.ErrFull if a larger quota would not help. Its text is the value of HeaderReason.
 var ErrDiskFull = errors.New("the host's disk is full")
 
-// ReasonReadOnly is the value of HeaderReason for backend.ErrReadOnly. Earlier releases take it for an outage.
+// ReasonReadOnly is the value of HeaderReason for backend.ErrReadOnly.
 const ReasonReadOnly = "the host's disk is read-only"
 
 // MediaType selects listings with sizes.
@@ -35,7 +35,7 @@ const (
 
 	HeaderQuota    = "Btrmesh-Quota"     // bytes
 	HeaderUsed     = "Btrmesh-Used"      // bytes, including deleted files
-	HeaderFree     = "Btrmesh-Free"      // bytes that the host's disk can take; earlier releases omit it
+	HeaderFree     = "Btrmesh-Free"      // bytes that the host's disk can take; a host may omit it
 	HeaderMinKeep  = "Btrmesh-Min-Keep"  // seconds for which deleted files are kept
 	HeaderInMemory = "Btrmesh-In-Memory" // "true" if a restart of the host would erase the vault
 	HeaderReason   = "Btrmesh-Reason"    // of a refusal, because the answer to HEAD has no body

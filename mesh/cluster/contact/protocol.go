@@ -4,7 +4,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/problem"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -32,7 +31,7 @@ const ArgReverseTask = "homeward"
 // only the target knows.
 func WasLost(rec state.Run) bool {
 	switch rec.Code {
-	case problem.CodePeerUnreachable, runs.CodeConnectionLost, wire.ShuttingDown.String():
+	case problem.CodePeerUnreachable, problem.CodeConnectionLost, wire.ShuttingDown.String():
 		return true
 	}
 	return rec.State != 0 && !rec.State.Final()

@@ -10,8 +10,8 @@
 // until it is finished. Each attempt pins the share and plans from that snapshot, so repeating it resumes. The next run names
 // the restored snapshot as a clone source.
 //
-// The rollback of a folder is a reversion with Folder set. It pairs inodes only by name, and has its own record, which earlier
-// releases ignore. The share's snapshots do not carry it, so it reverses no alarm. Only the source knows which files it
+// The rollback of a folder is a reversion with Folder set. It pairs inodes only by name, and has its own record.
+// The share's snapshots do not carry it, so it reverses no alarm. Only the source knows which files it
 // rejected.
 //
 // A revert destroys only saved content. It holds a lease on a file while it compares the file with the pinned snapshot and

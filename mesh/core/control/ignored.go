@@ -12,16 +12,7 @@ type IgnoreRule struct {
 	Files   int64  `json:"files"`
 	Bytes   int64  `json:"bytes"`
 
-	// ShareList has the shares in which it matches anything. It is a pointer, so that the type stays comparable.
-	ShareList *[]IgnoredInShare `json:"shares,omitempty"`
-}
-
-// Shares returns the elements of ShareList.
-func (r IgnoreRule) Shares() []IgnoredInShare {
-	if r.ShareList == nil {
-		return nil
-	}
-	return *r.ShareList
+	Shares []IgnoredInShare `json:"shares,omitempty"` // in which it matches anything
 }
 
 // IgnoredInShare is the part of an IgnoreRule in one share, with its nested subvolumes.

@@ -164,7 +164,7 @@ type RestoredShare struct {
 	HandedOver    bool `json:"handed_over,omitempty"`    // the source has stopped writes and sent its last changes
 
 	Restore  *RestorePlan `json:"restore_plan,omitempty"`
-	Next     *Next        `json:"next,omitempty"`
+	Next     []string     `json:"next,omitempty"`
 	CopyHint string       `json:"copy_hint,omitempty"` // the command that gives a promoted share its first task
 }
 
@@ -206,30 +206,10 @@ type Operation struct {
 
 	Restore *RestorePlan `json:"restore_plan,omitempty"` // at the end of a restore of shares
 	// WarningList has the warnings that Warning joins. Only restores and recoveries set it.
-	// It is a pointer, so that Operation stays comparable.
-	WarningList *[]string `json:"warning_list,omitempty"`
-	Next        *Next     `json:"next,omitempty"`
+	WarningList []string `json:"warning_list,omitempty"`
+	Next        []string `json:"next,omitempty"`
 	// ReplicationWaits is set at the end of a recovery if a place of its shares cannot be written. A warning names it.
 	ReplicationWaits bool `json:"replication_waits,omitempty"`
-}
-
-// Next lists the commands that may follow a result. Fields point to it, so that their structs stay comparable.
-type Next []string
-
-// NextOf returns nil if there are no commands.
-func NextOf(commands []string) *Next {
-	if len(commands) == 0 {
-		return nil
-	}
-	return new(Next(commands))
-}
-
-// Commands returns the list. n may be nil.
-func (n *Next) Commands() []string {
-	if n == nil {
-		return nil
-	}
-	return *n
 }
 
 // Verification is the result of a successful verification. Its counts include the nested replicas.

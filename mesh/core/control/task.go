@@ -11,12 +11,6 @@ import (
 	"btrmesh/state/task"
 )
 
-// Minimum task settings.
-const (
-	LeastEverySeconds = task.MinEverySeconds
-	LeastRate         = task.MinRate // bytes per second
-)
-
 // State is the one-word status of a task or replica.
 type State string
 

@@ -45,7 +45,7 @@ type Tidied struct {
 	Tasks     []string   `json:"tasks,omitempty"`    // that are archived
 	Deleted   []Leftover `json:"deleted"`
 	Kept      []Leftover `json:"kept"`
-	Next      *Next      `json:"next,omitempty"` // the same job on other appliances
+	Next      []string   `json:"next,omitempty"` // the same job on other appliances
 	Plan      *Plan      `json:"plan,omitempty"`
 
 	History *HistoryChange `json:"history,omitempty"`

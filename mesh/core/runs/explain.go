@@ -35,9 +35,6 @@ var (
 	errSuperseded = errors.New("the source began another run")
 )
 
-// CodeConnectionLost is the code of a run whose connection was lost.
-const CodeConnectionLost = problem.CodeConnectionLost
-
 // PausedError ends a run because the window of its task ended.
 type PausedError struct{ Until string } // "until 22:00"
 

@@ -3,7 +3,6 @@ package sharetree
 import (
 	"slices"
 
-	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
@@ -42,18 +41,6 @@ func (l Link) FailoverHasEnded() bool {
 	}
 	// Without the replica, the stand-in may have lost its disk, and the owner may yet restore the share there.
 	return hasReplica || isDeleted || isUndone
-}
-
-// OpenFailovers returns the links along which shares of home have left for a stand-in, unless that failover has ended for the whole share.
-func (tree *Tree) OpenFailovers(home, standIn certs.ID) []Link {
-	left := seq.Filter(tree.LinksBetween(home, standIn), func(l Link) bool {
-		return (l.AwaitsDecision() || l.HasSentLast()) && !l.LeadsHome() && !l.IsGivenUp()
-	})
-	isOpen := map[*Share]bool{}
-	for _, l := range Carriers(left) {
-		isOpen[l.From.Root()] = isOpen[l.From.Root()] || !l.FailoverHasEnded()
-	}
-	return seq.Filter(left, func(l Link) bool { return isOpen[l.From.Root()] })
 }
 
 // mayBeTwin reports whether other may belong to another subvolume of the share of t. The IDs differ if an earlier

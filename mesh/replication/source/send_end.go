@@ -173,7 +173,7 @@ func (s *sending) settle(open []state.Run) error {
 			}
 			if rec.Code == "" { // the target had not said why
 				code := map[state.RunState]string{state.Cancelled: problem.CodeRunCancelled, state.Paused: problem.CodeRunPaused}[next]
-				why := problem.Errorf(cmp.Or(code, runs.CodeConnectionLost), "the run was interrupted before the target committed it.")
+				why := problem.Errorf(cmp.Or(code, problem.CodeConnectionLost), "the run was interrupted before the target committed it.")
 				rec.Code, rec.Args = why.Code, why.Args
 			}
 			return nil

@@ -21,7 +21,7 @@ func IgnoredFiles(files *control.IgnoredFiles, size func(int64) string) (facts [
 		return nil
 	}
 	for _, rule := range files.Rules {
-		if len(rule.Shares()) == 0 && rule.Files == 0 && len(files.Rules) > maxIdleRules {
+		if len(rule.Shares) == 0 && rule.Files == 0 && len(files.Rules) > maxIdleRules {
 			continue
 		}
 		amount := quantity.Count(rule.Files, "file") + ", " + size(rule.Bytes)
@@ -41,10 +41,10 @@ func IgnoredFiles(files *control.IgnoredFiles, size func(int64) string) (facts [
 func IgnoredFolders(rule control.IgnoreRule) string {
 	const maxFolders = 3
 	var byShare []string
-	for _, in := range rule.Shares() {
+	for _, in := range rule.Shares {
 		share := shell.Plain(in.Share)
 		isNamesake := func(other control.IgnoredInShare) bool { return other.Share == in.Share && other.Pool != in.Pool }
-		if slices.ContainsFunc(rule.Shares(), isNamesake) {
+		if slices.ContainsFunc(rule.Shares, isNamesake) {
 			share = in.Pool + ":" + share
 		}
 		var names []string

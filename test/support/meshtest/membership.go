@@ -11,7 +11,7 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/api"
+	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
 )
 
@@ -40,7 +40,7 @@ func (m *Member) Admit(joiner *Member) {
 
 // MemberNames returns the names of the appliances that m considers members.
 func (m *Member) MemberNames() []string {
-	return api.NamesOf(slices.Collect(maps.Values(m.Members.Snapshot().Members)))
+	return roster.NamesOf(slices.Collect(maps.Values(m.Members.Snapshot().Members)))
 }
 
 // Eventually polls a condition and fails the test if it does not become true in time.
