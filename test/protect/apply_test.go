@@ -149,7 +149,8 @@ func applyExportOf(t *testing.T, release string) {
 		}
 		document := withIDsOf(a.MustExport(), string(fixture))
 		released := tablesOf(strings.ReplaceAll(document, "away = 'off'\n", ""))
-		changes := strings.Count(document, "[[") - strings.Count(document, "[[appliance]]") // pairing has given the same trust
+		// Pairing has given the same trust, and an exception is part of its policy.
+		changes := strings.Count(document, "[[") - strings.Count(document, "[[appliance]]") - strings.Count(document, "[[exception]]")
 		a.WantApplied(control.Apply{TOML: document}, changes)
 		a.WantApplied(control.Apply{TOML: document}, 0)
 
