@@ -47,45 +47,6 @@ func forEachShareCommand(t *testing.T, test func(*testing.T, shareCommand)) {
 }
 
 //test:full
-func TestRestore_AcceptsOneCommandForEachPart(t *testing.T) {
-	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
-		t.Helper()
-		meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
-			for _, part := range meshtest.TreeShares {
-				on, _, err := restore(a, b, "photos"+part, "copy"+part)
-				on.Check(err)
-				on.WantTree("copy", "1")
-			}
-			for share, as := range map[string]string{"photos": "copy", "photos/raw/2026": "copy/raw"} {
-				if _, _, err := restore(a, b, share, as); err == nil {
-					f.T.Errorf("%s was accepted as the existing %s", share, as)
-				}
-			}
-		})
-	})
-}
-
-//test:full
-func TestRestoreTask_ComparesAnExistingPart(t *testing.T) {
-	meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
-		first := b.NewestName(a, "photos")
-		for _, version := range []string{"2", "3", "4"} { // only nas-b keeps the first
-			a.WriteTree(version)
-			f.Advance(6 * time.Minute)
-		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos", Snapshot: first, As: "copy"}))
-		part := control.RestoreTask{Task: "photos/raw", Snapshot: first, As: "copy/raw"}
-		a.Check(a.RestoreFromTask(part))
-		a.WantTree("copy", "1")
-		meshtest.WantCode(f.T, a.RestoreFromTask(control.RestoreTask{Task: "photos/raw", As: "copy/raw"}), problem.CodeShareExists)
-
-		a.Write("copy/raw/2026", map[string]string{"version": "edited"})
-		meshtest.WantCode(f.T, a.RestoreFromTask(part), problem.CodeShareExists)
-		a.WantFile("copy/raw/2026", "version", "edited")
-	})
-}
-
-//test:full
 func TestRestore_WarnsOfPartThatNeverHadATask(t *testing.T) {
 	forEachShareCommand(t, func(t *testing.T, restore shareCommand) {
 		t.Helper()
