@@ -84,7 +84,7 @@ func TestAdviser_Next(t *testing.T) {
 				p.LoseDisk(nasA)
 				p.Promote("photos", "photos/raw")
 			},
-			[]string{"on nas-b: handover --all --to nas-a", "failback photos --from nas-b"},
+			[]string{"on nas-b: handover photos --to nas-a", "failback photos --from nas-b"},
 		},
 		"handed back": {
 			func(p *pair) {

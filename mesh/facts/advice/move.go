@@ -108,7 +108,9 @@ func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps []step
 func (a Adviser) HandOver(shares []*sharetree.Share, target certs.ID, preferAll bool) step.Step {
 	source := shares[0].Appliance
 	names := operands(shares...)
-	if preferAll {
+	// The step names a share that was promoted by hand, because no failover has recorded its home.
+	isUnrecorded := func(s *sharetree.Share) bool { return s.StandsInFor(target) && !s.HasRecordedHome() }
+	if preferAll && !slices.ContainsFunc(shares, isUnrecorded) {
 		names = selection(shares, shares[0].Tree().AllToHandOver(source, target))
 	}
 	return a.on(source, step.HandOver(a.NameOf(target), names...))
