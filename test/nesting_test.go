@@ -18,7 +18,7 @@ func buildsTree(pkg string) bool {
 
 // servesEarlierReleases reports whether a file handles the data of releases that have only names.
 func servesEarlierReleases(file string) bool {
-	return filepath.Base(file) == "legacy.go"
+	return filepath.Base(file) == "upgrade.go"
 }
 
 //test:full
