@@ -32,6 +32,7 @@ contents:
   - {src: "${FILES}/zsh", dst: /usr/share/zsh/site-functions/_btrmesh, packager: rpm, expand: true, file_info: {mode: 0644}}
   - {src: package/hooks/before-snapshot-postgres, dst: /usr/share/doc/btrmesh/hooks/before-snapshot-postgres, file_info: {mode: 0755}}
   - {src: README.md, dst: /usr/share/doc/btrmesh/README.md, file_info: {mode: 0644}}
+  - {src: CHANGELOG.md, dst: /usr/share/doc/btrmesh/CHANGELOG.md, file_info: {mode: 0644}}
   - {src: "docs/*.*", dst: /usr/share/doc/btrmesh/docs/, file_info: {mode: 0644}}
   - {src: docs/development/, dst: /usr/share/doc/btrmesh/docs/development/, file_info: {mode: 0644}}
   - {src: docs/reference/, dst: /usr/share/doc/btrmesh/docs/reference/, file_info: {mode: 0644}}
