@@ -19,7 +19,7 @@ import (
 )
 
 // urlParseError matches an error of url.Parse inside a quoted log or JSON value, up to the end of that value.
-// Earlier releases logged such errors with the mail password in them, and the journal outlives an upgrade.
+// Such an error can quote the mail password, and the journal may have entries from any version.
 var urlParseError = regexp.MustCompile(`parse \\"(?:[^"\\\n]|\\.)*`)
 
 // runBundle writes an archive for a bug report. A part that cannot be collected contains the error instead,

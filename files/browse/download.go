@@ -15,7 +15,6 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 // baseName returns the last element of the requested path, which may be the share itself.
@@ -25,22 +24,22 @@ func (h *history) baseName() string {
 
 // Download is a fileapi.Downloader.
 func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start func(fileapi.Attachment) io.Writer) error {
-	_, err := withHistory(ctx, b, req.Path, "", func(h *history) (control.None, error) {
+	_, err := withHistory(ctx, b, req.Path, "", func(h *history) (struct{}, error) {
 		t, err := h.selectTree(ctx, req.At, tolerance{missing: req.AllowMissing})
 		if err != nil {
-			return control.None{}, err
+			return struct{}{}, err
 		}
 		mayBeOutdated := h.isIncomplete()
 		if req.At == "" {
 			if t, err = t.withEarlier(ctx, time.Time{}); err != nil {
-				return control.None{}, err
+				return struct{}{}, err
 			}
 		}
 		if err := t.settle(ctx, false); err != nil {
-			return control.None{}, err
+			return struct{}{}, err
 		}
 		if mayBeOutdated { // a download has no way to deliver both the data and an error
-			return control.None{}, t.refuseUncertain()
+			return struct{}{}, t.refuseUncertain()
 		}
 		t.warnings = append(t.warnings, t.earlier.failures...)
 		if h.isIncomplete() {
@@ -52,11 +51,11 @@ func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start 
 			a.WarningLines += shell.Plain(warning) + "\n"
 		}
 		if t.root.Entry.IsRegular() {
-			return control.None{}, t.copyContent(ctx, start(a))
+			return struct{}{}, t.copyContent(ctx, start(a))
 		}
 		a.Name += ".tar"
 		a.SizeBytes = -1
-		return control.None{}, t.archive(ctx, start(a))
+		return struct{}{}, t.archive(ctx, start(a))
 	})
 	return err
 }

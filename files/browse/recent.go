@@ -17,7 +17,7 @@ import (
 // newestDeletions is the number of snapshots whose deletions are sent ahead of the others.
 const newestDeletions = 2
 
-// RecentDeletions lists the paths that went missing from any share in the last control.RecentDays.
+// RecentDeletions lists the paths that went missing from any share in the last fileapi.RecentDays.
 func (b *Browser) RecentDeletions(ctx context.Context, req fileapi.ListDeletions, send func(fileapi.FoundFiles) error) error {
 	limit, err := pageSize(req.Limit)
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 )
 
 const progressInterval = 500 * time.Millisecond
@@ -28,8 +27,8 @@ func (b *Browser) Restore(ctx context.Context, req fileapi.RestoreFile, send fun
 	if b.Hold != nil {
 		b.Hold()
 	}
-	_, err := withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.None, error) {
-		return control.None{}, b.restore(ctx, h, req, send)
+	_, err := withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (struct{}, error) {
+		return struct{}{}, b.restore(ctx, h, req, send)
 	})
 	return err
 }
