@@ -75,7 +75,7 @@ var systemClockUsers = map[string][]string{
 }
 
 // timerPackages deal only in timeouts, and have no wall clock.
-var timerPackages = []string{"discover", "gossip"}
+var timerPackages = []string{"cluster/discover", "cluster/gossip"}
 
 func TestServices_UseClockOfNode(t *testing.T) {
 	found := map[string][]string{}
