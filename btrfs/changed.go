@@ -49,7 +49,7 @@ func (p *Pool) Changed(
 		if !ok || now.Changed <= since.OTransID || now.Links == 0 || now.Mode&unix.S_IFMT == unix.S_IFDIR {
 			continue
 		}
-		before, err := fstree.ReadInode(p.dir, since.ID, it.Id)
+		before, err := fstree.ReadInode(p.dir, since.ID, it.ID)
 		if err != nil && !errors.Is(err, unix.ENOENT) {
 			return files, count, err
 		}
@@ -61,7 +61,7 @@ func (p *Pool) Changed(
 		if len(files) == limit {
 			continue
 		}
-		at, err := FirstName(dir, it.Id)
+		at, err := FirstName(dir, it.ID)
 		if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: deleted concurrently
 			return files, count, err
 		}

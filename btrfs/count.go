@@ -66,7 +66,7 @@ func (p *Pool) CountChanges(ctx context.Context, r CountRequest) (_ Changes, err
 	}
 	defer before.Close() //nolint:errcheck // opened for reading
 
-	c := counter{before: fstree.Tree{Root: before, Id: beforeInfo.ID}, after: fstree.Tree{Root: after, Id: afterInfo.ID}}
+	c := counter{before: fstree.Tree{Root: before, ID: beforeInfo.ID}, after: fstree.Tree{Root: after, ID: afterInfo.ID}}
 	err = c.compare(ctx, r, beforeInfo, afterInfo)
 	return c.Changes, err
 }

@@ -25,7 +25,7 @@ func (c *counter) byInode(ctx context.Context, since uint64) error {
 		if err != nil {
 			return err
 		}
-		isContent := it.Id == change.now.Number && (it.Kind == fstree.TypeExtentData || it.Kind == fstree.TypeDirIndex)
+		isContent := it.ID == change.now.Number && (it.Kind == fstree.TypeExtentData || it.Kind == fstree.TypeDirIndex)
 		inode := change.now
 		if it.Kind == fstree.TypeInodeItem {
 			inode = fstree.FileInodeOf(it)

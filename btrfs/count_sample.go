@@ -36,7 +36,7 @@ func (p *Pool) SampleChanges(ctx context.Context, r CountRequest, maxBytes int64
 	}
 	defer before.Close() //nolint:errcheck // opened for reading
 
-	c := counter{before: fstree.Tree{Root: before, Id: beforeInfo.ID}, after: fstree.Tree{Root: after, Id: afterInfo.ID}}
+	c := counter{before: fstree.Tree{Root: before, ID: beforeInfo.ID}, after: fstree.Tree{Root: after, ID: afterInfo.ID}}
 	oldTop, err := c.before.InodeAt(cmp.Or(r.Folder, "."))
 	if err != nil {
 		return scramble.Finding{}, err

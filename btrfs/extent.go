@@ -97,8 +97,8 @@ type Extent struct {
 func Written(dir *os.File, since, first, last uint64) iter.Seq2[Extent, error] {
 	const own = 0 // the tree of dir
 	return func(yield func(Extent, error) bool) {
-		end := fstree.Key{Id: last, Kind: math.MaxUint8, Offset: math.MaxUint64}
-		for it, err := range fstree.SearchSince(dir, own, since, fstree.Key{Id: first}, end) {
+		end := fstree.Key{ID: last, Kind: math.MaxUint8, Offset: math.MaxUint64}
+		for it, err := range fstree.SearchSince(dir, own, since, fstree.Key{ID: first}, end) {
 			if err != nil {
 				yield(Extent{}, err)
 				return
@@ -115,5 +115,5 @@ func Written(dir *os.File, since, first, last uint64) iter.Seq2[Extent, error] {
 func writtenSince(it fstree.Item, since uint64) (Extent, bool) {
 	e, ok := fstree.FileExtentOf(it)
 	hasData := e.Kind == fstree.ExtentInline || e.Kind == fstree.ExtentRegular && e.Disk != 0
-	return Extent{it.Id, int64(e.Offset), int64(e.Length)}, ok && hasData && e.Generation >= since
+	return Extent{it.ID, int64(e.Offset), int64(e.Length)}, ok && hasData && e.Generation >= since
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
-	"math"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -19,7 +18,7 @@ import (
 //
 // It returns 0 if the inode is gone, the directory is not on btrfs, or the caller lacks CAP_SYS_ADMIN.
 func FileID(subvolume *os.File, number uint64) (uint64, error) {
-	inode, err := fstree.Tree{Root: subvolume, Id: fstree.OwnTree}.FileInode(number)
+	inode, err := fstree.Tree{Root: subvolume, ID: fstree.OwnTree}.FileInode(number)
 	if errors.Is(err, unix.ENOTTY) || errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrNotBtrfs) {
 		return 0, nil
 	}
@@ -31,7 +30,7 @@ func FileID(subvolume *os.File, number uint64) (uint64, error) {
 	hash.Write(binary.LittleEndian.AppendUint64(nil, number))
 	hash.Write(binary.LittleEndian.AppendUint64(nil, inode.Created))
 	hash.Write(inode.Born[:])
-	for it, err := range fstree.Search(subvolume, fstree.OwnTree, fstree.Key{Id: number, Kind: fstree.TypeExtentData, Offset: 0}, fstree.Key{Id: number, Kind: fstree.TypeExtentData, Offset: math.MaxUint64}) {
+	for it, err := range fstree.Items(subvolume, fstree.OwnTree, number, fstree.TypeExtentData) {
 		if err != nil {
 			return 0, err
 		}

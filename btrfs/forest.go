@@ -32,8 +32,8 @@ func readForest(ctx context.Context, fs *os.File) (forest, error) { return readF
 // readForestSince is like readForest, but may omit items that were last written before transaction since.
 func readForestSince(ctx context.Context, fs *os.File, since uint64) (forest, error) {
 	f := forest{}
-	last := fstree.Key{Id: fstree.LastFreeID, Kind: fstree.TypeRootBackref, Offset: ^uint64(0)}
-	for it, err := range fstree.SearchSince(fs, fstree.TreeRoots, since, fstree.Key{Id: fstree.TreeTop, Kind: fstree.TypeRootItem}, last) {
+	last := fstree.Key{ID: fstree.LastFreeID, Kind: fstree.TypeRootBackref, Offset: ^uint64(0)}
+	for it, err := range fstree.SearchSince(fs, fstree.TreeRoots, since, fstree.Key{ID: fstree.TreeTop, Kind: fstree.TypeRootItem}, last) {
 		if err != nil {
 			return nil, err
 		}
@@ -67,7 +67,9 @@ func (f forest) readEnclosing(fs *os.File, id uint64) error {
 
 // read adds one subvolume, if it exists.
 func (f forest) read(fs *os.File, id uint64) error {
-	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: id, Kind: fstree.TypeRootItem, Offset: 0}, fstree.Key{Id: id, Kind: fstree.TypeRootBackref, Offset: ^uint64(0)}) {
+	lowest := fstree.Key{ID: id, Kind: fstree.TypeRootItem}
+	highest := fstree.Key{ID: id, Kind: fstree.TypeRootBackref, Offset: ^uint64(0)}
+	for it, err := range fstree.Search(fs, fstree.TreeRoots, lowest, highest) {
 		if err != nil {
 			return err
 		}
@@ -79,7 +81,7 @@ func (f forest) read(fs *os.File, id uint64) error {
 // defaultSubvolume returns the ID of the subvolume that a mount without options shows.
 func defaultSubvolume(fs *os.File) (uint64, error) {
 	const dir = 6 // BTRFS_ROOT_TREE_DIR_OBJECTID, whose only entry is "default"
-	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: dir, Kind: fstree.TypeDirItem, Offset: 0}, fstree.Key{Id: dir, Kind: fstree.TypeDirItem, Offset: ^uint64(0)}) {
+	for it, err := range fstree.Items(fs, fstree.TreeRoots, dir, fstree.TypeDirItem) {
 		if err != nil {
 			return 0, err
 		}
@@ -92,14 +94,14 @@ func defaultSubvolume(fs *os.File) (uint64, error) {
 
 // add records a subvolume's root item or back reference. It ignores other items.
 func (f forest) add(it fstree.Item) {
-	if it.Id != fstree.TreeTop && (it.Id < fstree.RootInode || it.Id > fstree.LastFreeID) {
+	if it.ID != fstree.TreeTop && (it.ID < fstree.RootInode || it.ID > fstree.LastFreeID) {
 		return
 	}
 	switch it.Kind {
 	case fstree.TypeRootItem:
-		f.at(it.Id).readRootItem(it.Data)
+		f.at(it.ID).readRootItem(it.Data)
 	case fstree.TypeRootBackref:
-		f.at(it.Id).readRootRef(it.Offset, it.Data)
+		f.at(it.ID).readRootRef(it.Offset, it.Data)
 	}
 }
 

@@ -52,7 +52,7 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 // checkNoWriters tests every file with a lease. The list of processes would be faster, but it lacks the files that the
 // kernel holds.
 func checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error {
-	tree := fstree.Tree{Root: subvolume, Id: share.ID}
+	tree := fstree.Tree{Root: subvolume, ID: share.ID}
 	number, err := tree.FindOpenFile(ctx, openfiles.Counter(ctx, share.Name))
 	if err != nil {
 		return fmt.Errorf("check %s for open files: %w", share.Name, err)

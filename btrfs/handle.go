@@ -72,7 +72,7 @@ func searchUUIDs(fs *os.File, u UUID, kind uint32) ([]uint64, error) {
 	if u.IsZero() {
 		return nil, nil
 	}
-	k := fstree.Key{Id: binary.LittleEndian.Uint64(u[:8]), Kind: kind, Offset: binary.LittleEndian.Uint64(u[8:])}
+	k := fstree.Key{ID: binary.LittleEndian.Uint64(u[:8]), Kind: kind, Offset: binary.LittleEndian.Uint64(u[8:])}
 	var ids []uint64
 	for it, err := range fstree.Search(fs, fstree.TreeUUIDs, k, k) {
 		if errors.Is(err, unix.ENOENT) {

@@ -117,7 +117,7 @@ func readHold(dir *os.File, name string) (text string, err error) {
 		return "", err
 	}
 	const own = 0 // the tree of dir
-	k := fstree.Key{Id: st.Ino, Kind: fstree.TypeExtentData}
+	k := fstree.Key{ID: st.Ino, Kind: fstree.TypeExtentData}
 	for it, err := range fstree.Search(dir, own, k, k) {
 		if err != nil {
 			return "", err

@@ -43,7 +43,7 @@ func (p *Pool) PreviewIdle(ctx context.Context, share Share, folder string) erro
 			return err
 		}
 	}
-	tree := fstree.Tree{Root: dir, Id: share.ID}
+	tree := fstree.Tree{Root: dir, ID: share.ID}
 	for _, number := range slices.Sorted(maps.Keys(fstree.VisibleWriters(ctx, dir))) {
 		file, err := tree.FindInode(number)
 		if err != nil {

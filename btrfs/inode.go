@@ -15,7 +15,9 @@ import (
 func FirstName(subvolume *os.File, number uint64) (first string, err error) {
 	defer sys.WrapError("read names", subvolume.Name(), &err)
 	const own = 0 // the tree of subvolume
-	for it, err := range fstree.Search(subvolume, own, fstree.Key{Id: number, Kind: fstree.TypeInodeRef, Offset: 0}, fstree.Key{Id: number, Kind: fstree.TypeInodeExtref, Offset: ^uint64(0)}) {
+	lowest := fstree.Key{ID: number, Kind: fstree.TypeInodeRef}
+	highest := fstree.Key{ID: number, Kind: fstree.TypeInodeExtref, Offset: ^uint64(0)}
+	for it, err := range fstree.Search(subvolume, own, lowest, highest) {
 		if err != nil {
 			return "", err
 		}

@@ -15,7 +15,7 @@ type InodeFlags = fstree.Flags
 // InodeFlags returns the combined flags of a snapshot's files. It skips the parts of the tree that are
 // older than the transaction since.
 func (p *Pool) InodeFlags(ctx context.Context, s Snapshot, since uint64) (flags InodeFlags, err error) {
-	for it, err := range fstree.SearchSince(p.dir, s.ID, since, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	for it, err := range fstree.SearchSince(p.dir, s.ID, since, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: fstree.LastFreeID}) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return flags, sys.Fail("read inode flags of", s.Name, err)
 		}
@@ -33,8 +33,8 @@ func ClearLockFlags(ctx context.Context, snapshot *os.File) error {
 	if err != nil {
 		return err
 	}
-	tree := fstree.Tree{Root: snapshot, Id: info.ID}
-	for it, err := range fstree.Search(snapshot, info.ID, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	tree := fstree.Tree{Root: snapshot, ID: info.ID}
+	for it, err := range fstree.Search(snapshot, info.ID, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: fstree.LastFreeID}) {
 		if err != nil {
 			return err
 		}

@@ -86,7 +86,9 @@ func (p *Pool) CanBeParent(ctx context.Context, snapshot, relative UUID, forked 
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	theirs := fstree.Cursor{Subvolume: dir}
-	for it, err := range fstree.SearchSince(ours, fstree.OwnTree, forked+1, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	lowest := fstree.Key{ID: fstree.RootInode}
+	highest := fstree.Key{ID: fstree.LastFreeID}
+	for it, err := range fstree.SearchSince(ours, fstree.OwnTree, forked+1, lowest, highest) {
 		if err != nil {
 			return false, err
 		}

@@ -56,7 +56,7 @@ func readNameTree(root *os.File) (*NameTree, error) {
 	if err != nil {
 		return nil, err
 	}
-	tree := fstree.Tree{Root: root, Id: fstree.OwnTree}
+	tree := fstree.Tree{Root: root, ID: fstree.OwnTree}
 	top, err := tree.FileInode(fstree.RootInode)
 	if errors.Is(err, unix.EPERM) {
 		return nil, ErrIncomparable
@@ -162,18 +162,20 @@ func (c *nameComparison) read(t *NameTree, after uint64, first, last fstree.Key,
 // wanted directories that changed after the transaction.
 func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(fstree.Item) bool) error {
 	if c.dirs == nil {
-		return c.read(t, after, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}, visit)
+		return c.read(t, after, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: fstree.LastFreeID}, visit)
 	}
 	for dirs := c.dirs; len(dirs) > 0; {
 		// One item shows how many of the directories lie in old leaves.
-		it, found, err := t.firstSince(after+1, fstree.Key{Id: dirs[0], Kind: fstree.TypeInodeItem, Offset: 0}, fstree.Key{Id: dirs[len(dirs)-1], Kind: fstree.TypeInodeItem, Offset: 0})
+		lowest := fstree.Key{ID: dirs[0], Kind: fstree.TypeInodeItem}
+		highest := fstree.Key{ID: dirs[len(dirs)-1], Kind: fstree.TypeInodeItem}
+		it, found, err := t.firstSince(after+1, lowest, highest)
 		if err != nil {
 			return err
 		}
 		if !found {
 			break
 		}
-		passed, isWanted := slices.BinarySearch(dirs, it.Id)
+		passed, isWanted := slices.BinarySearch(dirs, it.ID)
 		if isWanted {
 			passed++
 		}
@@ -182,7 +184,9 @@ func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(f
 			continue
 		}
 		visit(it)
-		if err := c.read(t, after, fstree.Key{Id: it.Id, Kind: fstree.TypeDirIndex, Offset: 0}, fstree.Key{Id: it.Id, Kind: fstree.TypeDirIndex, Offset: math.MaxUint64}, visit); err != nil {
+		lowest = fstree.Key{ID: it.ID, Kind: fstree.TypeDirIndex}
+		highest = fstree.Key{ID: it.ID, Kind: fstree.TypeDirIndex, Offset: math.MaxUint64}
+		if err := c.read(t, after, lowest, highest, visit); err != nil {
 			return err
 		}
 	}
@@ -191,7 +195,7 @@ func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(f
 
 // firstSince returns the first item of a range that lies in a leaf of transaction since or later.
 func (t *NameTree) firstSince(since uint64, first, last fstree.Key) (_ fstree.Item, found bool, _ error) {
-	for it, err := range fstree.SearchInBatches(t.tree.Root, t.tree.Id, since, first, last, 1) {
+	for it, err := range fstree.SearchInBatches(t.tree.Root, t.tree.ID, since, first, last, 1) {
 		return fstree.Item{Key: it.Key, Data: bytes.Clone(it.Data)}, err == nil, err
 	}
 	return fstree.Item{}, false, nil
@@ -230,7 +234,7 @@ func (c *nameComparison) fork() (uint64, error) {
 func (c *nameComparison) commonChange(after uint64) (changed uint64, err error) {
 	others := fstree.Cursor{Subvolume: c.other.tree.Root}
 	var lookupErr error
-	err = c.read(c.own, after, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}, func(it fstree.Item) bool {
+	err = c.read(c.own, after, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: fstree.LastFreeID}, func(it fstree.Item) bool {
 		inode, isInode := fstree.InodeItemOf(it)
 		if !isInode || inode.Changed <= after {
 			return true
@@ -274,7 +278,7 @@ func changedDirectory(it fstree.Item, after uint64) (fstree.FileInode, bool) {
 func (c *nameComparison) scanOwn(fork uint64, changes map[uint64]*directoryChange) error {
 	return c.readDirectories(c.own, fork, func(it fstree.Item) bool {
 		if _, changed := changedDirectory(it, fork); changed {
-			changes[it.Id] = &directoryChange{inOwn: true}
+			changes[it.ID] = &directoryChange{inOwn: true}
 		}
 		return true
 	})
@@ -285,9 +289,9 @@ func (c *nameComparison) scanOther(fork uint64, changes map[uint64]*directoryCha
 	return c.readDirectories(c.other, fork, func(it fstree.Item) bool {
 		if inode, changed := changedDirectory(it, fork); changed {
 			last = &directoryChange{inode: inode}
-			changes[it.Id] = last
+			changes[it.ID] = last
 		}
-		if it.Kind == fstree.TypeDirIndex && last != nil && it.Id == last.inode.Number {
+		if it.Kind == fstree.TypeDirIndex && last != nil && it.ID == last.inode.Number {
 			last.addEntry(it, fork)
 		}
 		return true
@@ -361,7 +365,8 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 // namesIn returns the entries in a range of a directory that own has and the other tree lacks.
 func (c *nameComparison) namesIn(dir uint64, r indexRange) ([]NamedPath, error) {
 	const fileType, directory = 29, 2 // offset in struct btrfs_dir_item, and BTRFS_FT_DIR
-	first, last := fstree.Key{Id: dir, Kind: fstree.TypeDirIndex, Offset: r.first}, fstree.Key{Id: dir, Kind: fstree.TypeDirIndex, Offset: r.last}
+	first := fstree.Key{ID: dir, Kind: fstree.TypeDirIndex, Offset: r.first}
+	last := fstree.Key{ID: dir, Kind: fstree.TypeDirIndex, Offset: r.last}
 	var others []fstree.Item
 	var data []byte // backs others
 	err := c.read(c.other, 0, first, last, func(it fstree.Item) bool {

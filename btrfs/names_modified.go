@@ -45,13 +45,13 @@ func (t *NameTree) ModifiedSince(ctx context.Context, other *NameTree, q NameQue
 func (c *nameComparison) modifiedInodes(fork uint64, q NameQuery) (modified []uint64, err error) {
 	others := fstree.Cursor{Subvolume: c.other.tree.Root}
 	var stopped error
-	err = c.read(c.own, fork, fstree.Key{Id: fstree.RootInode + 1}, fstree.Key{Id: fstree.LastFreeID}, func(it fstree.Item) bool {
+	err = c.read(c.own, fork, fstree.Key{ID: fstree.RootInode + 1}, fstree.Key{ID: fstree.LastFreeID}, func(it fstree.Item) bool {
 		if fstree.FileInodeOf(it).Changed <= fork {
 			return true
 		}
 		counterpart, err := others.Find(it.Key)
 		if counterpart.Key == it.Key && !equalExceptAccess(it, counterpart.Data) {
-			modified = append(modified, it.Id)
+			modified = append(modified, it.ID)
 		}
 		stopped = cmp.Or(err, q.checkCount(len(modified)))
 		return stopped == nil

@@ -116,7 +116,7 @@ func readDataChunks(fs *os.File) (dataChunks, error) {
 	)
 	var chunks dataChunks
 	var total uint64
-	for it, err := range fstree.Search(fs, treeChunks, fstree.Key{Id: chunkID, Kind: typeChunkItem, Offset: 0}, fstree.Key{Id: chunkID, Kind: typeChunkItem, Offset: math.MaxUint64}) {
+	for it, err := range fstree.Items(fs, treeChunks, chunkID, typeChunkItem) {
 		if err != nil {
 			return nil, err
 		}

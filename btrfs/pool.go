@@ -113,7 +113,8 @@ func (p *Pool) Sync() error { return Sync(p.dir) }
 // some time after a commit, and the space counts as free after the next commit.
 func (p *Pool) AwaitFreed(ctx context.Context) error {
 	const pollDelay = 50 * time.Millisecond
-	first, last := fstree.Key{Id: fstree.OrphanID, Kind: fstree.TypeOrphanItem, Offset: 0}, fstree.Key{Id: fstree.OrphanID, Kind: fstree.TypeOrphanItem, Offset: math.MaxUint64}
+	first := fstree.Key{ID: fstree.OrphanID, Kind: fstree.TypeOrphanItem}
+	last := fstree.Key{ID: fstree.OrphanID, Kind: fstree.TypeOrphanItem, Offset: math.MaxUint64}
 	for {
 		left, err := 0, error(nil)
 		for _, failed := range fstree.Search(p.dir, fstree.TreeRoots, first, last) {

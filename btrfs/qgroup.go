@@ -83,7 +83,8 @@ func parentQgroups(fs *os.File, id uint64) (parents []qgroupID, err error) {
 	if err != nil || status&(quotaOn|quotaSimple) != quotaOn {
 		return nil, err
 	}
-	first, last := fstree.Key{Id: id, Kind: typeQgroupRelation, Offset: firstHigherQgroup}, fstree.Key{Id: id, Kind: typeQgroupRelation, Offset: math.MaxUint64}
+	first := fstree.Key{ID: id, Kind: typeQgroupRelation, Offset: firstHigherQgroup}
+	last := fstree.Key{ID: id, Kind: typeQgroupRelation, Offset: math.MaxUint64}
 	err = quotaItems(fs, first, last, func(k fstree.Key, _ [4]uint64) { parents = append(parents, qgroupID(k.Offset)) })
 	return parents, err
 }
@@ -187,7 +188,7 @@ func (p *Pool) removeQueuedQgroups() (failed error) {
 // isReclaimed updates s and reports whether the reclaiming of its space is committed.
 func (p *Pool) isReclaimed(s *deletedSubvolume) (bool, error) {
 	if s.reclaimed == 0 {
-		for _, err := range fstree.Search(p.dir, fstree.TreeRoots, fstree.Key{Id: s.id, Kind: fstree.TypeRootItem, Offset: 0}, fstree.Key{Id: s.id, Kind: fstree.TypeRootItem, Offset: math.MaxUint64}) {
+		for _, err := range fstree.Items(p.dir, fstree.TreeRoots, s.id, fstree.TypeRootItem) {
 			return false, err
 		}
 		info, err := readFSInfo(p.dir)
@@ -226,13 +227,13 @@ func staleQgroups(fs *os.File) ([]uint64, error) {
 		return nil, err
 	}
 	var newest uint64
-	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: firstHigherQgroup}) {
+	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: firstHigherQgroup}) {
 		if err != nil {
 			return nil, err
 		}
 		if it.Kind == fstree.TypeRootItem {
-			newest = it.Id
-			delete(used, it.Id)
+			newest = it.ID
+			delete(used, it.ID)
 		}
 	}
 	var stale []uint64

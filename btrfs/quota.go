@@ -55,7 +55,9 @@ func isRescanning(dir *os.File) (bool, error) {
 // hasQgroupLimit reports whether any quota group from first to last has a limit.
 func hasQgroupLimit(dir *os.File, first, last qgroupID) (isLimited bool, err error) {
 	const maxReferenced, maxExclusive = 1 << 0, 1 << 1 // BTRFS_QGROUP_LIMIT_*
-	err = quotaItems(dir, fstree.Key{Id: 0, Kind: typeQgroupLimit, Offset: uint64(first)}, fstree.Key{Id: 0, Kind: typeQgroupLimit, Offset: uint64(last)}, func(_ fstree.Key, fields [4]uint64) {
+	lowest := fstree.Key{Kind: typeQgroupLimit, Offset: uint64(first)}
+	highest := fstree.Key{Kind: typeQgroupLimit, Offset: uint64(last)}
+	err = quotaItems(dir, lowest, highest, func(_ fstree.Key, fields [4]uint64) {
 		isLimited = isLimited || fields[0]&(maxReferenced|maxExclusive) != 0
 	})
 	return isLimited, err
@@ -74,7 +76,7 @@ func (p *Pool) QuotaConflict(share Share) (reason string, err error) {
 	case !kernelAccountsForSnapshots():
 		return "it is in quota group " + parents[0].String() + " and Linux is older than 6.9", nil
 	}
-	k := fstree.Key{Id: 0, Kind: fstree.TypeQgroupInfo, Offset: uint64(parents[0])}
+	k := fstree.Key{Kind: fstree.TypeQgroupInfo, Offset: uint64(parents[0])}
 	err = quotaItems(p.dir, k, k, func(_ fstree.Key, fields [4]uint64) {
 		if referenced, exclusive := fields[1], fields[3]; referenced != exclusive {
 			reason = "its quota group " + parents[0].String() + " shares data with subvolumes outside the group"

@@ -22,13 +22,13 @@ func CheckReadable(ctx context.Context, subvolume *os.File, progress func(bytes 
 	}
 	r := dataReader{subvolume: subvolume, info: info, buffer: make([]byte, 1<<20), progress: progress}
 	defer r.closeFile()
-	for it, err := range fstree.Search(subvolume, fstree.OwnTree, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	for it, err := range fstree.Search(subvolume, fstree.OwnTree, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: fstree.LastFreeID}) {
 		if err != nil {
 			return err
 		}
 		// The search itself has verified inline data.
 		if e, ok := fstree.FileExtentOf(it); ok && e.Kind == fstree.ExtentRegular && e.Disk != 0 {
-			if err := r.read(ctx, Extent{it.Id, int64(e.Offset), int64(e.Length)}); err != nil {
+			if err := r.read(ctx, Extent{it.ID, int64(e.Offset), int64(e.Length)}); err != nil {
 				return err
 			}
 		}

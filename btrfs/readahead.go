@@ -53,7 +53,7 @@ func (f *dataFinder) next(it fstree.Item) (fileRange, bool) {
 	if !hasBlocks || e.Generation < f.since || bypassesCache {
 		return fileRange{}, false
 	}
-	return fileRange{inode: it.Id, created: f.created, offset: int64(e.Offset), length: int64(e.Length)}, true
+	return fileRange{inode: it.ID, created: f.created, offset: int64(e.Offset), length: int64(e.Length)}, true
 }
 
 // prefetchesFromSurvey reports whether the survey is likely to be short enough to wait for.

@@ -85,7 +85,7 @@ func (p *Pool) RecordWritten(name string) (_ Subvolume, err error) {
 		return Subvolume{}, err
 	}
 	const own = 0 // the tree of file
-	written, err := fstree.Tree{Root: file, Id: own}.NeedInode(st.Ino)
+	written, err := fstree.Tree{Root: file, ID: own}.NeedInode(st.Ino)
 	return Subvolume{OTransID: written.Created, OTime: written.Mtime}, err
 }
 

@@ -32,8 +32,8 @@ type byteSpan struct{ from, to uint64 }
 
 // add processes the next tree item.
 func (r *regrown) add(it fstree.Item) error {
-	if it.Id != r.ino {
-		r.ino = it.Id
+	if it.ID != r.ino {
+		r.ino = it.ID
 		r.size = 0
 	}
 	if e, isExtent := fstree.FileExtentOf(it); isExtent && e.Kind == fstree.ExtentRegular {
@@ -95,8 +95,8 @@ type storedByte struct {
 const maxExtentBytes = 256 << 20
 
 func blockAt(subvolume *os.File, inode, at uint64) (found storedByte, err error) {
-	first := fstree.Key{Id: inode, Kind: fstree.TypeExtentData, Offset: at - min(at, maxExtentBytes)}
-	for it, err := range fstree.Search(subvolume, fstree.OwnTree, first, fstree.Key{Id: inode, Kind: fstree.TypeExtentData, Offset: at}) {
+	first := fstree.Key{ID: inode, Kind: fstree.TypeExtentData, Offset: at - min(at, maxExtentBytes)}
+	for it, err := range fstree.Search(subvolume, fstree.OwnTree, first, fstree.Key{ID: inode, Kind: fstree.TypeExtentData, Offset: at}) {
 		if err != nil {
 			return storedByte{}, err
 		}

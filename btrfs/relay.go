@@ -52,7 +52,9 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 
 // walk visits the items in leaves written in transaction since or later.
 func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(fstree.Item) error) error {
-	for it, err := range fstree.SearchSince(s.snapshot, s.sub.ID, since, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	lowest := fstree.Key{ID: fstree.RootInode}
+	highest := fstree.Key{ID: fstree.LastFreeID}
+	for it, err := range fstree.SearchSince(s.snapshot, s.sub.ID, since, lowest, highest) {
 		if err != nil {
 			return err
 		}

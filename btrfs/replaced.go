@@ -54,7 +54,7 @@ func (p *Pool) visitNewerFiles(ctx context.Context, subvolume uint64, than Subvo
 		}
 		isModified := file.Changed > than.OTransID && !file.Ctime.Before(than.OTime)
 		isNewer := isModified || file.Created > than.OTransID
-		if isNewer && !visit(it.Id, file) {
+		if isNewer && !visit(it.ID, file) {
 			break
 		}
 	}

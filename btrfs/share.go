@@ -272,7 +272,7 @@ func nested(ctx context.Context, fs *os.File, at fstree.Location) ([]string, err
 // children returns the subvolumes directly inside at.tree, with paths prefixed with at.path.
 func children(ctx context.Context, fs *os.File, at fstree.Location, find fstree.DirPath) ([]fstree.Location, error) {
 	var found []fstree.Location
-	for it, err := range fstree.Search(fs, fstree.TreeRoots, fstree.Key{Id: at.Tree, Kind: fstree.TypeRootRef, Offset: 0}, fstree.Key{Id: at.Tree, Kind: fstree.TypeRootRef, Offset: ^uint64(0)}) {
+	for it, err := range fstree.Items(fs, fstree.TreeRoots, at.Tree, fstree.TypeRootRef) {
 		if err != nil {
 			return nil, err
 		}

@@ -28,7 +28,7 @@ func (p *Pool) OpenSource(ctx context.Context, snapshot, parent UUID) (_ inodes.
 	if err != nil {
 		return nil, errors.Join(err, root.Close())
 	}
-	return &inodeSource{now: fstree.Tree{Root: root, Id: info.ID}, nowInfo: info, old: old, oldInfo: oldInfo}, nil
+	return &inodeSource{now: fstree.Tree{Root: root, ID: info.ID}, nowInfo: info, old: old, oldInfo: oldInfo}, nil
 }
 
 // openUnmodified opens a subvolume that is as it was taken or received. It returns zero values for any other.
@@ -44,7 +44,7 @@ func (p *Pool) openUnmodified(uuid UUID) (fstree.Tree, Subvolume, error) {
 	if err != nil || !isUnmodified {
 		return fstree.Tree{}, Subvolume{}, errors.Join(err, root.Close())
 	}
-	return fstree.Tree{Root: root, Id: info.ID}, info, nil
+	return fstree.Tree{Root: root, ID: info.ID}, info, nil
 }
 
 // inodeSource implements [inodes.Source] with the tree search and file handles.

@@ -3,7 +3,6 @@ package btrfs
 import (
 	"context"
 	"encoding/binary"
-	"math"
 
 	"btrmesh/btrfs/internal/fstree"
 )
@@ -22,7 +21,9 @@ func (s *inodeSource) Changed(ctx context.Context) (map[uint64]bool, error) {
 		return nil, nil
 	}
 	changed := map[uint64]bool{}
-	for it, err := range fstree.SearchSince(s.now.Root, s.now.Id, since, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	lowest := fstree.Key{ID: fstree.RootInode}
+	highest := fstree.Key{ID: fstree.LastFreeID}
+	for it, err := range fstree.SearchSince(s.now.Root, s.now.ID, since, lowest, highest) {
 		if err != nil {
 			return nil, err
 		}
@@ -32,7 +33,7 @@ func (s *inodeSource) Changed(ctx context.Context) (map[uint64]bool, error) {
 		if file := fstree.FileInodeOf(it); file.Changed < since {
 			continue
 		}
-		if err := s.markWithAncestors(changed, it.Id); err != nil {
+		if err := s.markWithAncestors(changed, it.ID); err != nil {
 			return nil, err
 		}
 		if len(changed) > maxChangedInodes {
@@ -80,7 +81,7 @@ func (s *inodeSource) markNestingDirs(set map[uint64]bool) error {
 	if err != nil || len(shares) == 0 {
 		return err
 	}
-	for it, err := range fstree.Search(s.now.Root, fstree.TreeRoots, fstree.Key{Id: shares[0], Kind: fstree.TypeRootRef, Offset: 0}, fstree.Key{Id: shares[0], Kind: fstree.TypeRootRef, Offset: math.MaxUint64}) {
+	for it, err := range fstree.Items(s.now.Root, fstree.TreeRoots, shares[0], fstree.TypeRootRef) {
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,9 @@ import (
 func (s *inodeSource) Inode(number uint64) (inodes.Inode, error) {
 	const batch = 16 // items; the entries of a directory lie in the range too, and are not needed
 	var file inodes.Inode
-	for it, err := range fstree.SearchInBatches(s.now.Root, s.now.Id, 0, fstree.Key{Id: number, Kind: fstree.TypeInodeItem, Offset: 0}, fstree.Key{Id: number, Kind: fstree.TypeExtentData, Offset: 0}, batch) {
+	lowest := fstree.Key{ID: number, Kind: fstree.TypeInodeItem}
+	highest := fstree.Key{ID: number, Kind: fstree.TypeExtentData}
+	for it, err := range fstree.SearchInBatches(s.now.Root, s.now.ID, 0, lowest, highest, batch) {
 		if err != nil {
 			return inodes.Inode{}, err
 		}
@@ -28,7 +30,7 @@ func (s *inodeSource) Inode(number uint64) (inodes.Inode, error) {
 		}
 	}
 	if file.Number == 0 {
-		return inodes.Inode{}, fmt.Errorf("read inode %d of subvolume %d: %w", number, s.now.Id, unix.ENOENT)
+		return inodes.Inode{}, fmt.Errorf("read inode %d of subvolume %d: %w", number, s.now.ID, unix.ENOENT)
 	}
 	slices.SortFunc(file.Xattrs, func(a, b inodes.Xattr) int { return strings.Compare(a.Name, b.Name) })
 	return file, nil

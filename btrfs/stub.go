@@ -80,7 +80,7 @@ func subvolumeEntries(snapshot *os.File, interrupted func() error) ([]string, er
 	const own = 0            // the tree of snapshot
 	const dirItemHeader = 30 // size of struct btrfs_dir_item, which precedes the name
 	var paths []string
-	for it, err := range fstree.Search(snapshot, own, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	for it, err := range fstree.Search(snapshot, own, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: fstree.LastFreeID}) {
 		if err == nil {
 			err = interrupted()
 		}
@@ -90,7 +90,7 @@ func subvolumeEntries(snapshot *os.File, interrupted func() error) ([]string, er
 		if it.Kind != fstree.TypeDirIndex || len(it.Data) < dirItemHeader || it.Data[8] != fstree.TypeRootItem { // location.type
 			continue
 		}
-		dir, err := fstree.FindDir(snapshot)(fstree.InodeID{Tree: own, Number: it.Id})
+		dir, err := fstree.FindDir(snapshot)(fstree.InodeID{Tree: own, Number: it.ID})
 		if err != nil {
 			return nil, err
 		}
@@ -104,13 +104,13 @@ func subvolumeEntries(snapshot *os.File, interrupted func() error) ([]string, er
 func DirsFrom(subvolume *os.File, first uint64) iter.Seq2[string, error] {
 	const own = 0 // the tree of subvolume
 	return func(yield func(string, error) bool) {
-		for it, err := range fstree.Search(subvolume, own, fstree.Key{Id: first}, fstree.Key{Id: fstree.LastFreeID}) {
+		for it, err := range fstree.Search(subvolume, own, fstree.Key{ID: first}, fstree.Key{ID: fstree.LastFreeID}) {
 			if err == nil && it.Kind != fstree.TypeInodeItem {
 				continue
 			}
 			var at fstree.Location
 			if err == nil {
-				at, err = fstree.LookupDir(subvolume, fstree.InodeID{Tree: own, Number: it.Id})
+				at, err = fstree.LookupDir(subvolume, fstree.InodeID{Tree: own, Number: it.ID})
 			}
 			if !yield(at.Path, err) || err != nil {
 				return

@@ -38,8 +38,8 @@ type tail struct{ ino, from, to uint64 }
 
 // add processes the next tree item.
 func (t *tails) add(it fstree.Item) {
-	if it.Id != t.ino {
-		t.ino, t.size = it.Id, 0
+	if it.ID != t.ino {
+		t.ino, t.size = it.ID, 0
 	}
 	if i, ok := fstree.InodeItemOf(it); ok && i.Changed >= t.since {
 		t.size = i.Size

@@ -65,7 +65,7 @@ func (p *Pool) Version() (v Version, err error) {
 // lastCommit returns the newest transaction that accepts no more changes. Every
 // commit allocates blocks and then updates the root item of the extent tree.
 func (p *Pool) lastCommit() (uint64, error) {
-	k := fstree.Key{Id: fstree.TreeExtents, Kind: fstree.TypeRootItem}
+	k := fstree.Key{ID: fstree.TreeExtents, Kind: fstree.TypeRootItem}
 	for it, err := range fstree.Search(p.dir, fstree.TreeRoots, k, k) {
 		var extents tree
 		extents.readRootItem(it.Data)

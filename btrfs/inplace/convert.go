@@ -67,7 +67,7 @@ func (p *Pool) PlanConversion(ctx context.Context, folder Folder) (_ Conversion,
 		return Conversion{}, err
 	}
 	defer root.Close() //nolint:errcheck // opened for reading
-	outer := fstree.Tree{Root: root, Id: folder.at.Tree}
+	outer := fstree.Tree{Root: root, ID: folder.at.Tree}
 	if err := btrfs.SyncFS(root); err != nil { // the tree search does not see delayed entries
 		return Conversion{}, err
 	}
@@ -89,7 +89,7 @@ func (p *Pool) CheckFolder(folder Folder) (err error) {
 		return err
 	}
 	defer root.Close() //nolint:errcheck // opened for reading
-	outer := fstree.Tree{Root: root, Id: folder.at.Tree}
+	outer := fstree.Tree{Root: root, ID: folder.at.Tree}
 	if err := p.checkSurroundings(outer, folder.at.Path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -176,7 +176,7 @@ func (p *Pool) openConverter(id conversionID, record conversionRecord, report fu
 	}
 	switch root, err := btrfs.OpenByID(p.Root(), record.OuterID); {
 	case err == nil:
-		c.outer = fstree.Tree{Root: root, Id: record.OuterID}
+		c.outer = fstree.Tree{Root: root, ID: record.OuterID}
 	case !errors.Is(err, unix.ENOENT):
 		return nil, errors.Join(err, work.Close())
 	}

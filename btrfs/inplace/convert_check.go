@@ -160,7 +160,7 @@ func (p *Pool) checkSurroundings(outer fstree.Tree, folder string) error {
 	if err := checkNoSubvolumeIn(outer, folder); err != nil {
 		return err
 	}
-	at, err := p.MountLocation(outer.Id)
+	at, err := p.MountLocation(outer.ID)
 	if err != nil {
 		return err
 	}

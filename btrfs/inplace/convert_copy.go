@@ -46,7 +46,7 @@ func (c *converter) createShare(holder *os.File) (fstree.Tree, error) {
 	if err != nil {
 		return fstree.Tree{}, errors.Join(err, share.Root.Close())
 	}
-	c.ShareID = share.Id
+	c.ShareID = share.ID
 	c.ShareUUID = info.UUID
 	if err := c.write(c.work, conversionRecordName); err != nil {
 		return fstree.Tree{}, errors.Join(err, share.Root.Close())
@@ -64,7 +64,7 @@ func openTree(dir *os.File, name string) (fstree.Tree, error) {
 	if err != nil {
 		return fstree.Tree{}, errors.Join(err, root.Close())
 	}
-	return fstree.Tree{Root: root, Id: info.ID}, nil
+	return fstree.Tree{Root: root, ID: info.ID}, nil
 }
 
 // snapshot takes and opens a snapshot of the outer subvolume. It replaces an earlier one with that label.

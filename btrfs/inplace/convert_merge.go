@@ -52,7 +52,7 @@ func (c *converter) merge(ctx context.Context) error {
 		return fmt.Errorf("open the new share, for the files in %s: %w", c.id.aside(), err)
 	}
 	defer root.Close() //nolint:errcheck // opened for reading
-	m := merger{converter: c, share: fstree.Tree{Root: root, Id: c.ShareID}, created: map[uint64]fstree.Handle{}}
+	m := merger{converter: c, share: fstree.Tree{Root: root, ID: c.ShareID}, created: map[uint64]fstree.Handle{}}
 	m.base, err = openTree(c.work, c.id.subvolume(labelMerged))
 	if errors.Is(err, fs.ErrNotExist) {
 		m.isFirst = true

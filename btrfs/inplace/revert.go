@@ -212,7 +212,7 @@ func (p *Pool) openRevertTrees(r RevertRequest) (revertTrees, error) {
 		return revertTrees{}, errors.Join(err, live.Close())
 	}
 	trees := revertTrees{
-		share: fstree.Tree{Root: live, Id: liveInfo.ID}, live: fstree.Tree{Root: live, Id: liveInfo.ID}, to: fstree.Tree{Root: to, Id: toInfo.ID},
+		share: fstree.Tree{Root: live, ID: liveInfo.ID}, live: fstree.Tree{Root: live, ID: liveInfo.ID}, to: fstree.Tree{Root: to, ID: toInfo.ID},
 		liveInfo: liveInfo, toInfo: toInfo, blockSize: blockSize,
 	}
 	if r.From == "" {

@@ -29,14 +29,14 @@ func (p *Pool) candidates(ctx context.Context, t revertTrees) (map[uint64]bool, 
 // addDiffering adds the inodes that have an item in a recent leaf of one tree that the other tree lacks.
 func addDiffering(ctx context.Context, found map[uint64]bool, one, other fstree.Tree, since uint64) error {
 	others := fstree.Cursor{Subvolume: other.Root, ReadAhead: true}
-	for it, err := range fstree.SearchSince(one.Root, one.Id, since, fstree.Key{Id: fstree.RootInode}, fstree.Key{Id: fstree.LastFreeID}) {
+	for it, err := range fstree.SearchSince(one.Root, one.ID, since, fstree.Key{ID: fstree.RootInode}, fstree.Key{ID: fstree.LastFreeID}) {
 		if err != nil {
 			return err
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if found[it.Id] {
+		if found[it.ID] {
 			continue
 		}
 		counterpart, err := others.Find(it.Key)
@@ -44,7 +44,7 @@ func addDiffering(ctx context.Context, found map[uint64]bool, one, other fstree.
 			return err
 		}
 		if counterpart.Key != it.Key || !bytes.Equal(counterpart.Data, it.Data) {
-			found[it.Id] = true
+			found[it.ID] = true
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func sampleCommonInodes(t revertTrees, first uint64) (created uint64, err error)
 	const sampleItems = 512
 	live := fstree.Cursor{Subvolume: t.live.Root, ReadAhead: true}
 	seen := 0
-	for it, err := range fstree.Search(t.to.Root, t.to.Id, fstree.Key{Id: first}, fstree.Key{Id: fstree.LastFreeID}) {
+	for it, err := range fstree.Search(t.to.Root, t.to.ID, fstree.Key{ID: first}, fstree.Key{ID: fstree.LastFreeID}) {
 		seen++
 		if err != nil || seen > sampleItems {
 			return created, err

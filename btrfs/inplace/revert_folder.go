@@ -65,7 +65,9 @@ func (p *revertPlanner) placeParents(names []string, live, to []fstree.FullInode
 		switch {
 		case !live[i].Exists():
 			above := &dirPair{live: live[i-1], to: to[i-1]}
-			p.placements = append(p.placements, placement{EntryName: fstree.EntryName{Dir: above.to.Number, Name: names[i-1]}, number: dir.Number, depth: i - 1})
+			p.placements = append(p.placements, placement{
+				EntryName: fstree.EntryName{Dir: above.to.Number, Name: names[i-1]}, number: dir.Number, depth: i - 1,
+			})
 			p.repairs[dir.Number] = p.flagsOfNew(above, fstree.FullInode{}, dir)
 			p.unlock(above.live)
 			p.Directories++
@@ -112,7 +114,7 @@ func (p *Pool) CheckFolderIdle(ctx context.Context, share btrfs.Share, folder st
 		return sys.Fail("open share", p.Path()+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	return checkIdle(ctx, fstree.Tree{Root: dir, Id: share.ID}, share.Name+"/"+folder, folder)
+	return checkIdle(ctx, fstree.Tree{Root: dir, ID: share.ID}, share.Name+"/"+folder, folder)
 }
 
 // findOpenFileIn is like FindOpenFile for the files below a directory.

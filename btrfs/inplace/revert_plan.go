@@ -82,7 +82,7 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 	if err := btrfs.SyncFS(t.share.Root); err != nil { // the tree search sees neither dirty data nor delayed items
 		return nil, err
 	}
-	pinned, err := p.pinRequestFor(t.share.Id, r.Keep)
+	pinned, err := p.pinRequestFor(t.share.ID, r.Keep)
 	if err != nil {
 		return nil, err
 	}
@@ -96,12 +96,16 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 	}
 	planner := revertPlanner{
 		revertPlan: &revertPlan{
-			revertTrees: t, partners: map[uint64]fstree.Handle{}, locked: map[fstree.Handle]btrfs.InodeFlags{}, repairs: map[uint64]btrfs.InodeFlags{},
+			revertTrees: t, partners: map[uint64]fstree.Handle{}, locked: map[fstree.Handle]btrfs.InodeFlags{},
+			repairs: map[uint64]btrfs.InodeFlags{},
 		},
 		folder: r.Folder, ignored: r.Ignored,
 		busy: busy, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
 		replaced: map[uint64]bool{}, depths: map[uint64]int{fstree.RootInode: 0},
-		pins: pins{opaque: map[fstree.EntryName]bool{}, kept: map[fstree.EntryName]bool{}, mounts: map[fstree.EntryName]bool{}, moved: map[string]bool{}},
+		pins: pins{
+			opaque: map[fstree.EntryName]bool{}, kept: map[fstree.EntryName]bool{}, mounts: map[fstree.EntryName]bool{},
+			moved: map[string]bool{},
+		},
 	}
 	if err := planner.passOver(r.Moved); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (r *reverter) addSaved(snapshot btrfs.UUID) error {
 	if err != nil {
 		return err
 	}
-	r.saved = append(r.saved, savedTree{fstree.Tree{Root: root, Id: info.ID}, info})
+	r.saved = append(r.saved, savedTree{fstree.Tree{Root: root, ID: info.ID}, info})
 	if info.ParentUUID != r.Share.UUID {
 		return errors.New("the saved state is not a snapshot of the share")
 	}

@@ -46,9 +46,11 @@ func poolCommand() command {
 				flagGuard.define("warn and pin when `PERCENT` of a share's files are lost in a day (initially 30), or off"),
 			},
 			help: commandDoc{
-				summary:  "Allow an appliance to replicate into a pool",
-				details:  "Run it on the target. Limits that you omit keep their values. A grant to one member takes precedence over --all-members.",
-				examples: []string{"sudo btrmesh pool allow tank nas-a --quota 2T --min-keep 30d", "sudo btrmesh pool allow tank --all-members --quota 500G"},
+				summary: "Allow an appliance to replicate into a pool",
+				details: "Run it on the target. Limits that you omit keep their values. A grant to one member takes precedence over --all-members.",
+				examples: []string{
+					"sudo btrmesh pool allow tank nas-a --quota 2T --min-keep 30d", "sudo btrmesh pool allow tank --all-members --quota 500G",
+				},
 			},
 		},
 		leaf{

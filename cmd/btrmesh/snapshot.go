@@ -47,9 +47,11 @@ func snapshotCommand() command {
 			name: "pin", args: one, slow: true, run: runSnapshotPin,
 			flags: append(pinFlags(), flagWithCopies.define("also pin a share's copies on the disks and vaults of this appliance")),
 			help: commandDoc{
-				summary:  "Protect a snapshot on this appliance from deletion",
-				details:  "SNAPSHOT is a name, or a time such as latest, yesterday or 2026-12-22.",
-				examples: []string{"sudo btrmesh snapshot pin photos latest --with-copies", "sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d"},
+				summary: "Protect a snapshot on this appliance from deletion",
+				details: "SNAPSHOT is a name, or a time such as latest, yesterday or 2026-12-22.",
+				examples: []string{
+					"sudo btrmesh snapshot pin photos latest --with-copies", "sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d",
+				},
 			},
 		},
 		leaf{

@@ -68,7 +68,9 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 			done.Demands[i].Room = room
 		}
 	}
-	shown := control.Protected{PolicyChange: a.showProtected(ctx, done, req.Set), Created: done.Created, OfCopies: done.OfCopies, Vaults: vaults}
+	shown := control.Protected{
+		PolicyChange: a.showProtected(ctx, done, req.Set), Created: done.Created, OfCopies: done.OfCopies, Vaults: vaults,
+	}
 	shown.Caveats = append(bound, shown.Caveats...)
 	for _, t := range done.Unmet.OtherTasks {
 		shown.OtherTasks = append(shown.OtherTasks, t.Name)

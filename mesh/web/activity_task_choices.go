@@ -32,19 +32,34 @@ func keepsWhatFits(s task.Settings) bool { return s.KeepTarget == fitsRules && s
 
 // fixedChoices has the settings that take one of a few words.
 var fixedChoices = map[string][]form.Option{
-	whenFullInput: {{Value: string(task.Stop), Label: "Stop copying, and warn me"}, {Value: string(task.Thin), Label: "Delete the oldest restore points"}},
-	"delta":       {{Value: "auto", Label: "Send only the changed parts of files"}, {Value: off, Label: "Send rewritten files whole"}},
+	whenFullInput: {
+		{Value: string(task.Stop), Label: "Stop copying, and warn me"},
+		{Value: string(task.Thin), Label: "Delete the oldest restore points"},
+	},
+	"delta": {{Value: "auto", Label: "Send only the changed parts of files"}, {Value: off, Label: "Send rewritten files whole"}},
 }
 
 // usualChoices has the values that are offered for the settings that also take others.
 var usualChoices = map[string][]form.Option{
-	"verify-every":   {{Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"}, {Value: "90d", Label: "90 days"}, {Value: off, Label: "Never"}},
-	awayInput:        {{Value: off, Label: "It must always be there"}, {Value: "2d", Label: "2 days"}, {Value: "7d", Label: "7 days"}, {Value: "14d", Label: "14 days"}, {Value: "30d", Label: "30 days"}},
-	keepAtLeastInput: {{Value: "last=2", Label: "The 2 latest restore points"}, {Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"}, {Value: "1y", Label: "1 year"}},
+	"verify-every": {
+		{Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"}, {Value: "90d", Label: "90 days"},
+		{Value: off, Label: "Never"},
+	},
+	awayInput: {
+		{Value: off, Label: "It must always be there"}, {Value: "2d", Label: "2 days"}, {Value: "7d", Label: "7 days"},
+		{Value: "14d", Label: "14 days"}, {Value: "30d", Label: "30 days"},
+	},
+	keepAtLeastInput: {
+		{Value: "last=2", Label: "The 2 latest restore points"}, {Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"},
+		{Value: "1y", Label: "1 year"},
+	},
 }
 
 var (
-	usualIntervals = []form.Option{{Value: "5m", Label: "Every 5 minutes"}, {Value: "15m", Label: "Every 15 minutes"}, {Value: "1h", Label: "Every hour"}, {Value: "1d", Label: "Every day"}}
+	usualIntervals = []form.Option{
+		{Value: "5m", Label: "Every 5 minutes"}, {Value: "15m", Label: "Every 15 minutes"}, {Value: "1h", Label: "Every hour"},
+		{Value: "1d", Label: "Every day"},
+	}
 	usualHistories = []form.Option{
 		{Value: "1w", Label: "1 week"},
 		{Value: "1mo", Label: "1 month"},
@@ -121,7 +136,9 @@ func (e *settingsEditor) historyChoice() *form.Field {
 	f.Label = "How far back"
 	presets := form.PresetsOf(usualHistories...)
 	if !e.localOnly {
-		presets = append(presets, form.Preset{Option: form.Option{Value: fitsPreset, Label: fitsLabel}, Text: fitsRules, IsConditional: !e.current.Thins()})
+		presets = append(presets, form.Preset{
+			Option: form.Option{Value: fitsPreset, Label: fitsLabel}, Text: fitsRules, IsConditional: !e.current.Thins(),
+		})
 	}
 	e.history = form.AsPresetField(f, presets, normaliser(keepTargetInput), form.DescribeKeep(f.Value))
 	readRules := f.Read

@@ -25,7 +25,10 @@ func (*Server) addPlace(r *http.Request) (*form.Form, error) {
 			{Icon: "nas", Label: "Another NAS", Help: "It runs btrmesh too, and can take over your shares.", URL: "/appliances#pair"},
 			{Icon: "globe", Label: "SSH server", Help: "An old NAS, a rented storage box, or any account with SFTP.", URL: here("add-ssh")},
 			{Icon: "vault", Label: "S3 bucket", Help: "Storage that you rent from a cloud provider.", URL: here("add-bucket")},
-			{Icon: "shield", Label: "A friend's NAS", Help: "Your friend runs btrmesh, and has sent you an invitation.", URL: here("add-friend-vault")},
+			{
+				Icon: "shield", Label: "A friend's NAS", Help: "Your friend runs btrmesh, and has sent you an invitation.",
+				URL: here("add-friend-vault"),
+			},
 			{Icon: "folder", Label: "Folder", Help: "On a disk or a network share that is mounted here.", URL: here("add-folder")},
 			{Icon: "swap", Label: "REST server", Help: "A server for restic's REST protocol.", URL: here("add-rest")},
 		},
@@ -118,7 +121,8 @@ func (s *Server) newVaultForm(r *http.Request, kind vaultKindForm) (*form.Form, 
 	}
 	a := kind.access
 	name := &form.Field{
-		Name: "name", Label: "Name of the place", Default: kind.name, Read: form.Into(&a.Name, form.Required), Codes: []string{problem.CodeBadName},
+		Name: "name", Label: "Name of the place", Default: kind.name, Read: form.Into(&a.Name, form.Required),
+		Codes: []string{problem.CodeBadName},
 	}
 	var copiesAll bool
 	copyAll := form.Checkbox("copy-all", "Copy all shares there, every hour", &copiesAll)

@@ -61,11 +61,13 @@ func (s *Server) hostVault(*http.Request) (*form.Form, error) {
 	const usualMinKeep = 30 * 24 * 60 * 60
 	req := control.HostVault{QuotaBytes: new(int64), MinKeepSeconds: new(int64)}
 	directory := &form.Field{
-		Name: "directory", Label: "Directory", Help: "A new or empty one in a pool, such as /tank/guests/nas-a.", Read: form.Into(&req.Directory, form.Required),
+		Name: "directory", Label: "Directory", Help: "A new or empty one in a pool, such as /tank/guests/nas-a.",
+		Read:  form.Into(&req.Directory, form.Required),
 		Codes: []string{problem.CodeBadDestination, problem.CodePoolAbsent, problem.CodeVaultExists, problem.CodeNeedsRoot},
 	}
 	name := &form.Field{
-		Name: "name", Label: "Name", Advanced: true, Help: "By default, the last part of the directory.", Read: form.Into(&req.Name, form.Trimmed),
+		Name: "name", Label: "Name", Advanced: true, Help: "By default, the last part of the directory.",
+		Read:  form.Into(&req.Name, form.Trimmed),
 		Codes: []string{problem.CodeBadName, problem.CodeNameTaken},
 	}
 	terms := termsFields(control.Guest{MinKeepSeconds: usualMinKeep}, req.QuotaBytes, req.MinKeepSeconds)

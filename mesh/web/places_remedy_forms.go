@@ -66,7 +66,8 @@ func (s *Server) forgetPool(r *http.Request) (*form.Form, error) {
 		intro = append(intro, sentence(would.Warning))
 	}
 	return &form.Form{
-		Title: "Forget the disk of pool " + pool + "?", Button: "Forget the disk", Danger: true, Intro: intro, Fields: []*form.Field{form.Confirmation(pool)},
+		Title: "Forget the disk of pool " + pool + "?", Button: "Forget the disk", Danger: true, Intro: intro,
+		Fields: []*form.Field{form.Confirmation(pool)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.ForgetPool(ctx, control.ForgetPool{Pool: pool, Lost: isLost})
 			return form.Done("Forgot pool %s.", pool), err

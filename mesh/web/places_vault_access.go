@@ -137,9 +137,10 @@ func (a *vaultAccess) credentialFields() []*form.Field {
 		a.hostKeyField(),
 		a.sshKeyField(),
 		{
-			Name: "cacert", Label: "CA certificate", Kind: form.LinesField, Advanced: true, Read: form.Into(&a.CACert, form.Trimmed), Variants: overHTTP,
-			Help:    "For a server with a private or self-signed certificate: the text of the PEM file.",
-			Conceal: func(text string) bool { return strings.Contains(text, "PRIVATE KEY") },
+			Name: "cacert", Label: "CA certificate", Kind: form.LinesField, Advanced: true, Read: form.Into(&a.CACert, form.Trimmed),
+			Variants: overHTTP,
+			Help:     "For a server with a private or self-signed certificate: the text of the PEM file.",
+			Conceal:  func(text string) bool { return strings.Contains(text, "PRIVATE KEY") },
 		},
 		{
 			Name: "storage-class", Label: "Storage class", Advanced: true, Read: form.Into(&a.storageClass, credential), Variants: bucket,

@@ -22,7 +22,8 @@ const takeOverLabel = "Take it over from the appliance that writes it, which the
 func (s *Server) addVault(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{}
 	name := &form.Field{
-		Name: "name", Label: "Name", Help: "For example, usb or cloud.", Read: form.Into(&a.Name, form.Required), Codes: []string{problem.CodeBadName},
+		Name: "name", Label: "Name", Help: "For example, usb or cloud.", Read: form.Into(&a.Name, form.Required),
+		Codes: []string{problem.CodeBadName},
 	}
 	add := func(ctx context.Context) (form.Outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)

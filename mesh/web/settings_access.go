@@ -73,10 +73,15 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 	var req control.SetWebPassword
 	var current string
 	wanted := &form.Field{
-		Name: "new-password", Label: "New password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "new-password", User: s.API.Name()},
-		Help: "At least " + strconv.Itoa(login.MinPasswordLength) + " characters.", Read: form.Into(&req.Password, form.Verbatim), Codes: []string{problem.CodeUsage},
+		Name: "new-password", Label: "New password", Kind: form.SecretField,
+		Login: &form.LoginInput{Autocomplete: "new-password", User: s.API.Name()},
+		Help:  "At least " + strconv.Itoa(login.MinPasswordLength) + " characters.", Read: form.Into(&req.Password, form.Verbatim),
+		Codes: []string{problem.CodeUsage},
 	}
-	repeated := &form.Field{Name: "repeated-password", Label: "Repeat the new password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "new-password"}}
+	repeated := &form.Field{
+		Name: "repeated-password", Label: "Repeat the new password", Kind: form.SecretField,
+		Login: &form.LoginInput{Autocomplete: "new-password"},
+	}
 	repeated.Read = func(_, text string) error {
 		if text != req.Password {
 			return problem.Usage("the passwords differ.")
@@ -123,8 +128,9 @@ func (s *Server) changeListen(r *http.Request) (*form.Form, error) {
 		}
 	}
 	fields := []*form.Field{{
-		Name: "host", Label: "Reachable from", Kind: form.SelectField, Options: append(hosts, form.Option{Value: off, Label: "Nowhere: turn the web UI off"}),
-		Value: host, Read: form.Into(&host, form.Required), Help: "On a network, the web UI needs a password and uses HTTPS.",
+		Name: "host", Label: "Reachable from", Kind: form.SelectField,
+		Options: append(hosts, form.Option{Value: off, Label: "Nowhere: turn the web UI off"}),
+		Value:   host, Read: form.Into(&host, form.Required), Help: "On a network, the web UI needs a password and uses HTTPS.",
 	}, {
 		Name: "port", Label: "Port", Value: port, Default: defaultPort, Read: form.Into(&port, parsePort),
 	}}

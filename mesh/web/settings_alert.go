@@ -38,18 +38,32 @@ func (s *Server) addMailChannel(*http.Request) (*form.Form, error) {
 		}
 		return form.Required("", text)
 	}
-	serverField := &form.Field{Name: "server", Label: "Mail server", Help: "Such as smtp://USER@mail.example.org:587", Read: form.Into(&req.Server, server)}
+	serverField := &form.Field{
+		Name: "server", Label: "Mail server", Help: "Such as smtp://USER@mail.example.org:587", Read: form.Into(&req.Server, server),
+	}
 	serverField.Conceal = alert.HasPassword
 	return s.channelForm("Add a mail channel", req,
-		&form.Field{Name: "recipients", Label: "Recipients", Help: "Separate several addresses with commas.", Read: form.Into(&req.To, form.Required)},
+		&form.Field{
+			Name: "recipients", Label: "Recipients", Help: "Separate several addresses with commas.",
+			Read: form.Into(&req.To, form.Required),
+		},
 		serverField,
-		&form.Field{Name: "password", Label: "Password", Kind: form.SecretField, Help: "It is never shown again.", Read: form.Into(&req.Password, form.Verbatim)},
-		&form.Field{Name: "sender", Label: "Sender", Advanced: true, Help: "By default, the first recipient.", Read: form.Into(&req.From, form.Trimmed)},
+		&form.Field{
+			Name: "password", Label: "Password", Kind: form.SecretField, Help: "It is never shown again.",
+			Read: form.Into(&req.Password, form.Verbatim),
+		},
+		&form.Field{
+			Name: "sender", Label: "Sender", Advanced: true, Help: "By default, the first recipient.",
+			Read: form.Into(&req.From, form.Trimmed),
+		},
 	), nil
 }
 
 func (s *Server) channelForm(title string, req *control.AddAlertChannel, fields ...*form.Field) *form.Form {
-	name := &form.Field{Name: "name", Label: "Name", Advanced: true, Help: "By default, the service and a number.", Read: form.Into(&req.Name, form.Trimmed)}
+	name := &form.Field{
+		Name: "name", Label: "Name", Advanced: true, Help: "By default, the service and a number.",
+		Read: form.Into(&req.Name, form.Trimmed),
+	}
 	return &form.Form{
 		Title: title, Button: "Add channel", Fields: append(fields, reportField(&req.Report, ""), name),
 		Submit: func(ctx context.Context) (form.Outcome, error) {

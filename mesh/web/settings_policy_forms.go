@@ -122,7 +122,8 @@ func (s *Server) addPolicy(r *http.Request) (*form.Form, error) {
 		ReplaceAfterSeconds: proposedReplaceAfterSeconds, TaskSettings: proposeFor(choices.proposedTargets(), defaultSettings(false)),
 	}, choices)
 	name := &form.Field{
-		Name: "name", Label: "Policy name", Value: proposedPolicyName(existing), Advanced: len(existing) == 0, Read: form.Into(&e.req.Name, form.Required),
+		Name: "name", Label: "Policy name", Value: proposedPolicyName(existing), Advanced: len(existing) == 0,
+		Read:  form.Into(&e.req.Name, form.Required),
 		Codes: []string{problem.CodeBadName, problem.CodePolicyExists},
 	}
 	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {

@@ -63,7 +63,10 @@ func (s *Server) testRestore(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	var req fileapi.TestRestore
-	share := &form.Field{Name: "from-share", Label: "Share", Kind: form.SelectField, Options: []form.Option{{Value: "", Label: "Any share"}}, Read: form.Into(&req.Path, form.Verbatim)}
+	share := &form.Field{
+		Name: "from-share", Label: "Share", Kind: form.SelectField, Options: []form.Option{{Value: "", Label: "Any share"}},
+		Read: form.Into(&req.Path, form.Verbatim),
+	}
 	for _, one := range shares {
 		if len(one.ReplicatesTo) > 0 {
 			share.Options = append(share.Options, form.Option{Value: shell.EscapePath(one.Pool + ":" + one.Name), Label: one.Name})
@@ -84,7 +87,9 @@ func (s *Server) testRestore(r *http.Request) (*form.Form, error) {
 	}
 	f := &form.Form{
 		Title: "Restore a test file", Button: "Restore and compare", Fields: []*form.Field{share},
-		Intro: []string{"This fetches one small file from its copy, saves it under a new name and compares it with the original. Nothing is overwritten."},
+		Intro: []string{
+			"This fetches one small file from its copy, saves it under a new name and compares it with the original. Nothing is overwritten.",
+		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return s.jobs.run(ctx, "Restoring a test file", restore)
 		},

@@ -72,7 +72,9 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 			if say.OnlyEditsCopies(change) {
 				return form.Outcome{Notice: "Saved the settings of " + share, Next: "/shares"}, err
 			}
-			return leadToSheet(form.Outcome{Notice: "Policy " + change.Policy.Name + " protects " + share, Next: policyURL(change.Policy.Name)}, change), err
+			return leadToSheet(form.Outcome{
+				Notice: "Policy " + change.Policy.Name + " protects " + share, Next: policyURL(change.Policy.Name),
+			}, change), err
 		},
 	}, nil
 }

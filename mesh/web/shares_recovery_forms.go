@@ -201,7 +201,9 @@ func (l locale) addRecoverySteps(preview *form.RestorePreview, p control.Recover
 // describeRule states everything that a policy does, because it comes from another machine's records.
 func (l locale) describeRule(p control.Policy) string {
 	shown := l.showPolicy(p)
-	sentences := []string{shown.Selection, shown.Targets + ", " + l.Every(p.TaskSettings), "Each copy keeps " + form.DescribeKeep(p.KeepTarget)}
+	sentences := []string{
+		shown.Selection, shown.Targets + ", " + l.Every(p.TaskSettings), "Each copy keeps " + form.DescribeKeep(p.KeepTarget),
+	}
 	usual := describeSettings(defaultSettings(false), false)
 	for _, setting := range describeSettings(p.TaskSettings, false) {
 		if !slices.Contains(usual, setting) && setting.Text != form.DescribeKeep(p.KeepTarget) {

@@ -73,8 +73,10 @@ func (s *Server) createSnapshot(r *http.Request) (*form.Form, error) {
 	req := control.CreateSnapshot{Share: of.Address}
 	return &form.Form{
 		Title: "Take a snapshot of " + of.Share, Button: "Take snapshot",
-		Intro:  []string{"This adds a restore point now and starts copying it."},
-		Fields: append([]*form.Field{form.Checkbox("pin", "Pin it, so that it is not deleted automatically", &req.Pin)}, pinFields(&req.PinTerms)...),
+		Intro: []string{"This adds a restore point now and starts copying it."},
+		Fields: append([]*form.Field{
+			form.Checkbox("pin", "Pin it, so that it is not deleted automatically", &req.Pin),
+		}, pinFields(&req.PinTerms)...),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.CreateSnapshot(ctx, req)
 			if change.Unchanged {

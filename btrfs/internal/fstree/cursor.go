@@ -37,7 +37,7 @@ func (c *Cursor) Find(k Key) (Item, error) {
 }
 
 func (c *Cursor) load(from Key) error {
-	c.first, c.last, c.items, c.data = from, Key{from.Id, math.MaxUint8, math.MaxUint64}, c.items[:0], c.data[:0]
+	c.first, c.last, c.items, c.data = from, Key{from.ID, math.MaxUint8, math.MaxUint64}, c.items[:0], c.data[:0]
 	if c.ReadAhead {
 		c.last = LastKey()
 	} else if from.Kind == TypeInodeItem { // often the only item needed, and a single key takes one system call

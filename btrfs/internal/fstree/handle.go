@@ -52,7 +52,7 @@ func openByHandle(fs *os.File, file unix.FileHandle, flags int) (int, error) {
 
 // ReadInode reads an inode item. It returns ENOENT if the inode or the tree does not exist.
 func ReadInode(fs *os.File, tree, inode uint64) (InodeItem, error) {
-	k := Key{Id: inode, Kind: TypeInodeItem}
+	k := Key{ID: inode, Kind: TypeInodeItem}
 	for it, err := range Search(fs, tree, k, k) {
 		i, _ := InodeItemOf(it)
 		return i, err

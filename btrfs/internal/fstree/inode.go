@@ -24,7 +24,7 @@ func FileInodeOf(it Item) FileInode {
 	if !ok || i.Links == 0 {
 		return FileInode{}
 	}
-	return FileInode{i, it.Id, binary.LittleEndian.Uint64(it.Data[nbytes:]), [12]byte(it.Data[otime:])}
+	return FileInode{i, it.ID, binary.LittleEndian.Uint64(it.Data[nbytes:]), [12]byte(it.Data[otime:])}
 }
 
 func (i FileInode) IsRegular() bool { return i.Mode&unix.S_IFMT == unix.S_IFREG }

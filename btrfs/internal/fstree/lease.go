@@ -109,7 +109,7 @@ func (t Tree) StaysOpen(ctx context.Context, h Handle) (bool, error) {
 // FindOpenFile returns the inode number of a file that stays open for writing, or 0. The cost grows with the number
 // of files. It calls count after each.
 func (t Tree) FindOpenFile(ctx context.Context, count func()) (uint64, error) {
-	for it, err := range Search(t.Root, t.Id, Key{Id: RootInode}, Key{Id: LastFreeID}) {
+	for it, err := range Search(t.Root, t.ID, Key{ID: RootInode}, Key{ID: LastFreeID}) {
 		if err != nil {
 			return 0, err
 		}

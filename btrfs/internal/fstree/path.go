@@ -97,7 +97,7 @@ func (t Tree) EntryInode(number uint64) (FullInode, error) {
 // NestedEntries returns the IDs of the subvolumes that lie directly in t. It omits stubs.
 func (t Tree) NestedEntries() (map[EntryName]uint64, error) {
 	entries := map[EntryName]uint64{}
-	for it, err := range Search(t.Root, TreeRoots, Key{t.Id, TypeRootRef, 0}, Key{t.Id, TypeRootRef, math.MaxUint64}) {
+	for it, err := range Search(t.Root, TreeRoots, Key{t.ID, TypeRootRef, 0}, Key{t.ID, TypeRootRef, math.MaxUint64}) {
 		if err != nil {
 			return nil, err
 		}

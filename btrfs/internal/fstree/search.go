@@ -43,14 +43,14 @@ const (
 
 // Key is the sort key of an item in a tree.
 type Key struct {
-	Id     uint64
+	ID     uint64
 	Kind   uint32 // 0..255
 	Offset uint64
 }
 
 func (k Key) less(o Key) bool {
-	if k.Id != o.Id {
-		return k.Id < o.Id
+	if k.ID != o.ID {
+		return k.ID < o.ID
 	}
 	if k.Kind != o.Kind {
 		return k.Kind < o.Kind
@@ -65,11 +65,11 @@ func LastKey() Key { return Key{math.MaxUint64, math.MaxUint8, math.MaxUint64} }
 func (k Key) next() (Key, bool) {
 	switch {
 	case k.Offset < math.MaxUint64:
-		return Key{k.Id, k.Kind, k.Offset + 1}, true
+		return Key{k.ID, k.Kind, k.Offset + 1}, true
 	case k.Kind < math.MaxUint8:
-		return Key{k.Id, k.Kind + 1, 0}, true
-	case k.Id < math.MaxUint64:
-		return Key{k.Id + 1, 0, 0}, true
+		return Key{k.ID, k.Kind + 1, 0}, true
+	case k.ID < math.MaxUint64:
+		return Key{k.ID + 1, 0, 0}, true
 	}
 	return Key{}, false
 }
@@ -115,6 +115,11 @@ func Search(fs *os.File, tree uint64, first, last Key) iter.Seq2[Item, error] {
 	return SearchSince(fs, tree, 0, first, last)
 }
 
+// Items is Search for all items of one kind and ID.
+func Items(fs *os.File, tree, id uint64, kind uint32) iter.Seq2[Item, error] {
+	return Search(fs, tree, Key{id, kind, 0}, Key{id, kind, math.MaxUint64})
+}
+
 // SearchSince is like Search but skips leaves older than transaction since.
 func SearchSince(fs *os.File, tree, since uint64, first, last Key) iter.Seq2[Item, error] {
 	batch := uint32(math.MaxUint32)
@@ -153,8 +158,8 @@ func SearchInBatches(fs *os.File, tree, since uint64, first, last Key, batch uin
 
 func (a *searchArgs) setRange(tree, since uint64, first, last Key) {
 	a.tree = tree
-	a.minID, a.minKind, a.minOffset = first.Id, first.Kind, first.Offset
-	a.maxID, a.maxKind, a.maxOffset = last.Id, last.Kind, last.Offset
+	a.minID, a.minKind, a.minOffset = first.ID, first.Kind, first.Offset
+	a.maxID, a.maxKind, a.maxOffset = last.ID, last.Kind, last.Offset
 	a.minTransID, a.maxTransID = since, math.MaxUint64
 }
 
@@ -170,7 +175,7 @@ func eachItem(buf []byte, count uint32, yield func(Item, error) bool) (Key, bool
 			return Key{}, false
 		}
 		it.Key = Key{
-			Id:     binary.NativeEndian.Uint64(buf[8:]),
+			ID:     binary.NativeEndian.Uint64(buf[8:]),
 			Offset: binary.NativeEndian.Uint64(buf[16:]),
 			Kind:   binary.NativeEndian.Uint32(buf[24:]),
 		}

@@ -36,7 +36,7 @@ func TestKey_Order(t *testing.T) {
 // header appends the header of an item as the kernel writes it.
 func header(b []byte, k Key, size uint32) []byte {
 	b = binary.NativeEndian.AppendUint64(b, 99)
-	b = binary.NativeEndian.AppendUint64(b, k.Id)
+	b = binary.NativeEndian.AppendUint64(b, k.ID)
 	b = binary.NativeEndian.AppendUint64(b, k.Offset)
 	b = binary.NativeEndian.AppendUint32(b, k.Kind)
 	return binary.NativeEndian.AppendUint32(b, size)

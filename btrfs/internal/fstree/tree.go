@@ -17,7 +17,7 @@ import (
 // symbolic link or enter a mount, and it has no limit on depth.
 type Tree struct {
 	Root *os.File
-	Id   uint64
+	ID   uint64
 }
 
 // NamedItem is a struct btrfs_dir_item: a directory entry or an extended attribute.
@@ -87,8 +87,8 @@ func DirEntryOf(it Item) (name string, number uint64) {
 
 func (t Tree) FileInode(number uint64) (FileInode, error) {
 	if number != 0 {
-		k := Key{Id: number, Kind: TypeInodeItem}
-		for it, err := range Search(t.Root, t.Id, k, k) {
+		k := Key{ID: number, Kind: TypeInodeItem}
+		for it, err := range Search(t.Root, t.ID, k, k) {
 			return FileInodeOf(it), err
 		}
 	}
@@ -96,7 +96,7 @@ func (t Tree) FileInode(number uint64) (FileInode, error) {
 }
 
 func (t Tree) Entries(dir uint64) iter.Seq2[Item, error] {
-	return Search(t.Root, t.Id, Key{dir, TypeDirIndex, 0}, Key{dir, TypeDirIndex, math.MaxUint64})
+	return Search(t.Root, t.ID, Key{dir, TypeDirIndex, 0}, Key{dir, TypeDirIndex, math.MaxUint64})
 }
 
 func (t Tree) Names(dir uint64) (map[string]uint64, error) {
@@ -112,7 +112,7 @@ func (t Tree) Names(dir uint64) (map[string]uint64, error) {
 }
 
 func (t Tree) Open(file FileInode) (*os.File, error) {
-	fd, err := OpenInode(t.Root, t.Id, file.Number, file.Created, unix.O_RDONLY)
+	fd, err := OpenInode(t.Root, t.ID, file.Number, file.Created, unix.O_RDONLY)
 	if err != nil {
 		return nil, fmt.Errorf("open inode %d: %w", file.Number, err)
 	}
@@ -121,8 +121,8 @@ func (t Tree) Open(file FileInode) (*os.File, error) {
 
 // FindInode returns the inode with a number, or zero if there is none.
 func (t Tree) FindInode(number uint64) (FullInode, error) {
-	k := Key{Id: number, Kind: TypeInodeItem}
-	for it, err := range Search(t.Root, t.Id, k, k) {
+	k := Key{ID: number, Kind: TypeInodeItem}
+	for it, err := range Search(t.Root, t.ID, k, k) {
 		return FullInodeOf(it), err
 	}
 	return FullInode{}, nil
@@ -132,13 +132,13 @@ func (t Tree) FindInode(number uint64) (FullInode, error) {
 func (t Tree) NeedInode(number uint64) (FullInode, error) {
 	found, err := t.FindInode(number)
 	if err == nil && !found.Exists() {
-		err = fmt.Errorf("read inode %d of subvolume %d: %w", number, t.Id, unix.ENOENT)
+		err = fmt.Errorf("read inode %d of subvolume %d: %w", number, t.ID, unix.ENOENT)
 	}
 	return found, err
 }
 
 func (t Tree) OpenHandle(h Handle, flags int) (*os.File, error) {
-	fd, err := OpenInode(t.Root, t.Id, h.Number, h.Created, flags)
+	fd, err := OpenInode(t.Root, t.ID, h.Number, h.Created, flags)
 	if err != nil {
 		return nil, fmt.Errorf("open inode %d: %w", h.Number, err)
 	}
@@ -146,7 +146,7 @@ func (t Tree) OpenHandle(h Handle, flags int) (*os.File, error) {
 }
 
 func (t Tree) Items(number uint64, kind uint32) iter.Seq2[Item, error] {
-	return Search(t.Root, t.Id, Key{number, kind, 0}, Key{number, kind, math.MaxUint64})
+	return Items(t.Root, t.ID, number, kind)
 }
 
 // List returns the entries of a directory in the order of their creation. Directory 0 has none.
@@ -161,7 +161,7 @@ func (t Tree) List(dir uint64) ([]NamedItem, error) {
 func (t Tree) Lookup(dir uint64, name string) (uint64, error) {
 	hash := ^crc32.Update(1, crc32.MakeTable(crc32.Castagnoli), []byte(name)) // btrfs_name_hash
 	k := Key{dir, TypeDirItem, uint64(hash)}
-	list, err := CollectNamed(Search(t.Root, t.Id, k, k))
+	list, err := CollectNamed(Search(t.Root, t.ID, k, k))
 	if i := slices.IndexFunc(list, func(e NamedItem) bool { return e.Name == name }); i >= 0 {
 		return list[i].Number, nil
 	}
@@ -171,7 +171,7 @@ func (t Tree) Lookup(dir uint64, name string) (uint64, error) {
 // NamesOf returns the names of an inode.
 func (t Tree) NamesOf(number uint64) ([]EntryName, error) {
 	var names []EntryName
-	for it, err := range Search(t.Root, t.Id, Key{number, TypeInodeRef, 0}, Key{number, TypeInodeExtref, math.MaxUint64}) {
+	for it, err := range Search(t.Root, t.ID, Key{number, TypeInodeRef, 0}, Key{number, TypeInodeExtref, math.MaxUint64}) {
 		if err != nil {
 			return nil, err
 		}

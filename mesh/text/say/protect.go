@@ -34,7 +34,9 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		facts = append(facts, control.Fact{Name: "when full", Text: "delete the oldest snapshots there, but keep " + p.Policy.MinimumHistory()})
 	}
 	if away := p.Policy.AwaySeconds; away > 0 {
-		facts = append(facts, control.Fact{Name: "away", Text: "a disk may be unplugged for " + quantity.Duration(time.Duration(away)*time.Second)})
+		facts = append(facts, control.Fact{
+			Name: "away", Text: "a disk may be unplugged for " + quantity.Duration(time.Duration(away)*time.Second),
+		})
 	}
 	for _, v := range p.Vaults {
 		if v.Created {
