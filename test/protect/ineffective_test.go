@@ -37,7 +37,12 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 
 		a.MustAddVault("usb")
 		a.MustProtect(meshtest.HourlyTo("usb"))
-		want("--policy usb", control.SetPolicy{Exclude: []string{"docs"}})
+		want("", control.SetPolicy{Exclude: []string{"docs"}})
+		for _, name := range []string{"docs-nas-b", "docs-usb"} {
+			if a.Shown(name).Enabled {
+				t.Errorf("%s still copies the excluded share", name)
+			}
+		}
 		want("", control.SetPolicy{Set: task.Patch{KeepTarget: new("1 year")}})
 		want("", control.SetPolicy{Name: "usb", Exclude: []string{"docs"}, Set: task.Patch{KeepTarget: new("1 year")}})
 		want("--replace-after", control.SetPolicy{Name: "usb", ReplaceAfterSeconds: new(int64(3600))})

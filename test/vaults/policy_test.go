@@ -82,6 +82,7 @@ func TestVault_HidesNoMissingCopyOnAPeer(t *testing.T) {
 				onAPeer := meshtest.HourlyTo()
 				onAPeer.Name = "peer"
 				onAPeer.Copies = 1
+				onAPeer.All = true
 				a.MustProtect(onAPeer)
 				time.Sleep(time.Minute)
 				meshtest.WantProtection("too_few_copies", a)

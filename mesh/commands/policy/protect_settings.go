@@ -18,11 +18,13 @@ import (
 
 // A setting changes exactly the existing copies that a request names. Only a named share or place that has none of them gets new ones.
 
-// hasSetting reports whether the request says how copies are made. The number of copies counts only if it has a policy to change.
+// hasSetting reports whether the request says how copies are made. The number of copies and an exclusion count only if they have
+// a policy to change.
 func (w wish) hasSetting() bool {
 	choosesPlaces := func(p state.Policy) bool { return len(p.Targets) == 0 }
 	recounts := w.Copies > 0 && w.isForAll() && slices.ContainsFunc(w.policies, choosesPlaces)
-	return w.Set != (task.Patch{}) || w.ReplaceAfterSeconds != nil || recounts
+	onlyExcludes := w.Exclude != nil && w.Copies == 0 && w.isForAll() && len(w.policies) > 0
+	return w.Set != (task.Patch{}) || w.ReplaceAfterSeconds != nil || recounts || onlyExcludes
 }
 
 // protectsNothing reports whether there is neither a policy nor a copy.
