@@ -213,6 +213,9 @@ func (b fileBrowser) rowOf(dir string, file fileapi.File, snapshot string, since
 	query := []string{"do", "restore-file", "file", row.Path, "snapshot", snapshot}
 	if isFolder && b.Snapshot == nil {
 		row.At = ""
+		if since == fileapi.FileDeleted {
+			row.FolderURL = b.of.URL("path", row.Path, "deleted", "yes")
+		}
 		query = query[:4] // each missing file then comes from the newest snapshot that has it
 	}
 	if b.IsLive() && since == fileapi.FileModified && !isFolder {

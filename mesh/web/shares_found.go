@@ -159,6 +159,14 @@ func (f foundFile) RestoreAt() string {
 	return f.At
 }
 
+// FolderURL returns the page of a folder. That of a deleted one lists its files from all restore points.
+func (f foundFile) FolderURL() string {
+	if f.IsDeleted() {
+		return link(shareURL(f.Share), "path", f.Path, "deleted", "yes")
+	}
+	return f.In(f.Path, "").BrowseURL()
+}
+
 // FormURL leads to the form that restores the entry of a share that is not writable here. It is empty for other shares.
 func (f foundFile) FormURL() string {
 	if f.isLive {

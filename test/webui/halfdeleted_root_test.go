@@ -38,6 +38,14 @@ func TestWeb_RestoresAFolderThatWasEmptiedFirst(t *testing.T) {
 	if !strings.Contains(archive, "sunrise") || !strings.Contains(archive, "sunset") {
 		t.Errorf("the download lacks files: %q", strings.ReplaceAll(archive, "\x00", ""))
 	}
+	const opens = `href="([^"]*path=trip[^"#]*)#files"`
+	for _, folder := range []string{find("/restore", opens), find(deleted, opens)} {
+		find(folder, `aria-label="(Download first)"`)
+		find(folder, `aria-label="(Download last)"`)
+		if form := find(folder, `href="([^"]+)">Restore this folder`); strings.Contains(form, "at=") {
+			t.Errorf("%s restores the folder from one restore point: %s", folder, form)
+		}
+	}
 	const selection = `name="select" value="([^"]*/trip)"`
 	for _, selected := range []string{find("/restore", selection), find(deleted, selection)} {
 		a.Submit("/restore", cookie, url.Values{"do": {"restore-files"}, "share": {"tank:home"}, "select": {selected}})
