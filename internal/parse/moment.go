@@ -27,12 +27,22 @@ type layout struct {
 var (
 	// stamps are the names of snapshots and the forms of ISO 8601.
 	stamps = []layout{
-		{"20060102T150405Z07:00", time.Second}, {time.RFC3339, time.Second}, {"2006-01-02 15:04:05Z07:00", time.Second},
-		{"2006-01-02T15:04:05", time.Second}, {"2006-01-02T15:04Z07:00", time.Minute}, {"2006-01-02T15:04", time.Minute},
+		{"20060102T150405Z07:00", time.Second},
+		{time.RFC3339, time.Second},
+		{"2006-01-02 15:04:05Z07:00", time.Second},
+		{"2006-01-02T15:04:05", time.Second},
+		{"2006-01-02T15:04Z07:00", time.Minute},
+		{"2006-01-02T15:04", time.Minute},
 	}
 	clocks = []layout{
-		{"", Day}, {"15:04:05", time.Second}, {"3:04:05 pm", time.Second},
-		{"15:04", time.Minute}, {"3:04 pm", time.Minute}, {"3:04pm", time.Minute}, {"3 pm", time.Minute}, {"3pm", time.Minute},
+		{"", Day},
+		{"15:04:05", time.Second},
+		{"3:04:05 pm", time.Second},
+		{"15:04", time.Minute},
+		{"3:04 pm", time.Minute},
+		{"3:04pm", time.Minute},
+		{"3 pm", time.Minute},
+		{"3pm", time.Minute},
 	}
 	// days have %s in the place of the time of day. date(1) prints the year last.
 	days = []string{
@@ -103,7 +113,7 @@ func periodOf(text string, now time.Time) (period, error) {
 		}
 		return periodFrom(time.Unix(int64(seconds), 0), time.Second), nil
 	}
-	words := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(text, ",", " ")), func(word string) bool { return word == "at" })
+	words := slices.DeleteFunc(strings.Fields(strings.ReplaceAll(text, ", ", " ")), func(word string) bool { return word == "at" })
 	words, now = cutZone(words, now)
 	if p, ok := calendarPeriod(words, now); ok {
 		return p, nil

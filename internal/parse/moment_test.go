@@ -12,10 +12,10 @@ func TestMoment_Spellings(t *testing.T) {
 	for want, texts := range map[string][]string{
 		"2026-12-21 18:54:59": {
 			"21.12.2026 18:54", "Dec 21 18:54", "December 21, 2026 at 6:54 PM", "last Monday 18:54", "2026-12-21T17:54Z", "@1797875699",
-			// date(1) in the locales C, en_US and en_GB, and with -R, -Iseconds and --rfc-3339; then systemd
+			// date(1) in the locales C, en_US and en_GB, and with -R, -Iseconds, -Ins and --rfc-3339; then systemd
 			"Mon Dec 21 17:54:59 UTC 2026", "Mon Dec 21 06:54:59 PM CET 2026", "Mon 21 Dec 2026 06:54:59\u202fPM CET",
 			"Mon 21 Dec 17:54:59 GMT 2026", "Mon Dec 21 20:54:59 +03 2026", "Mon, 21 Dec 2026 12:54:59 -0500",
-			"2026-12-21T19:54:59+02:00", "2026-12-21 19:54:59+02:00", "Mon 2026-12-21 18:54:59 CET",
+			"2026-12-21T19:54:59+02:00", "2026-12-21T19:54:59,5+02:00", "2026-12-21 19:54:59+02:00", "Mon 2026-12-21 18:54:59 CET",
 		},
 		"2026-12-21 23:59:59": {"last monday", "21.12.2026", "Dec 21"},
 		"2026-12-22 14:00:59": {"Dec 22 2pm"},
