@@ -115,9 +115,10 @@ func (t *table) omitOptional(widths []int, screen int) {
 	}
 }
 
-// shrink repeatedly narrows the widest flexible column until the table fits or all are at their minimum.
+// shrink repeatedly narrows the widest flexible column until the table fits. It changes nothing if the lines would still wrap.
 func (t *table) shrink(widths []int, screen int) {
 	const least = 6
+	whole := slices.Clone(widths)
 	for lineWidth(widths) > screen {
 		widest := -1
 		for i, title := range t.titles {
@@ -126,6 +127,7 @@ func (t *table) shrink(widths []int, screen int) {
 			}
 		}
 		if widest < 0 {
+			copy(widths, whole)
 			return
 		}
 		widths[widest]--
