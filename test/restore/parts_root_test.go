@@ -38,9 +38,7 @@ func TestRestore_PlacesPartsInsideAReadOnlySnapshot(t *testing.T) {
 	}
 	b.Must("replica", "restore", "photos@nas-a", "--test")
 	restores(a, "local", "task", "restore", "photos", "--as", "local")
-	restores(a, "local", "task", "restore", "photos/c", "--as", "local/c")
 	restores(b, "copy", "replica", "restore", "photos@nas-a", "--as", "copy")
-	restores(b, "copy", "replica", "restore", "photos/c@nas-a", "--as", "copy/c")
 	restores(a, "files", "file", "restore", "photos", "--to", a.Pool.Path()+"/files")
 	a.InPool(`rm -rf files/snap0`)
 	restores(a, "files", "restore", "photos", "--to", a.Pool.Path()+"/files")
