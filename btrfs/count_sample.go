@@ -210,7 +210,7 @@ func (t sampledTree) describeAmong(name string, file fstree.FullInode) (scramble
 
 func (t sampledTree) describeAt(name fstree.EntryName, file fstree.FullInode) (scramble.File, error) {
 	folder, err := t.folderOf(name.Dir)
-	return scramble.File{ID: file.Number, Folder: folder, Name: name.Name, Size: int64(file.Size), Modified: file.Mtime, Owner: file.Uid}, err
+	return scramble.File{ID: file.Number, Folder: folder, Name: name.Name, Size: int64(file.Size), Modified: file.Mtime, Owner: file.UID}, err
 }
 
 func (t sampledTree) folderOf(dir uint64) (string, error) {

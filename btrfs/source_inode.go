@@ -58,7 +58,7 @@ func addItem(file *inodes.Inode, it fstree.Item) error {
 func describeInode(found fstree.FullInode) inodes.Inode {
 	const noCOW InodeFlags = 1 << 1 // BTRFS_INODE_NODATACOW
 	file := inodes.Inode{
-		Number: found.Number, Generation: found.Created, Mode: found.Mode, UID: found.Uid, GID: found.Gid, Links: uint64(found.Links),
+		Number: found.Number, Generation: found.Created, Mode: found.Mode, UID: found.UID, GID: found.GID, Links: uint64(found.Links),
 		Modified: inodes.Time(found.Times[1]),
 		Changed:  inodes.Time{Sec: found.Ctime.Unix(), Nsec: int64(found.Ctime.Nanosecond())},
 		NoCOW:    found.Flags&noCOW != 0,

@@ -153,7 +153,7 @@ func TestMigrate_ImportsSharesFromTasks(t *testing.T) {
 	handover := Handover{Root: second, Began: noon}
 	enabled := Task{Enabled: true}
 	report := fmt.Sprintf(`{"copies":[{"id":{"source":"%s"},"state":"promoted","promotion":{"subvolume":"%s"}}]}`, home, second)
-	promoted := Report{Appliance: me, Data: s2.Encode(nil, []byte(report))}
+	promoted := Report{Appliance: me, Data: s2.Encode(nil, []byte(report))} //nolint:staticcheck // stored reports use S2
 	for name, c := range map[string]struct {
 		tasks  []taskV2
 		others []any

@@ -149,8 +149,9 @@ func agrees(s Share, tasks []taskV2) bool {
 		return !isInHandoverV2(implied) && slices.ContainsFunc(tasks, func(t taskV2) bool { return !t.Enabled })
 	case deletedV2:
 		return !slices.ContainsFunc(tasks, func(t taskV2) bool { return t.Enabled })
+	default:
+		return implied == s.Role
 	}
-	return implied == s.Role
 }
 
 // inStepWith returns t as a release with records stored it. The replica keeps its name.

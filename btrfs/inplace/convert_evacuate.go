@@ -155,8 +155,8 @@ func currentInode(t fstree.Tree, file *os.File) (fstree.FullInode, error) {
 	}
 	inode, err := t.NeedInode(st.Ino)
 	inode.Size = uint64(st.Size)
-	inode.Uid = st.Uid
-	inode.Gid = st.Gid
+	inode.UID = st.Uid
+	inode.GID = st.Gid
 	inode.Mode = st.Mode
 	inode.Times = [2]unix.Timespec{st.Atim, st.Mtim}
 	return inode, err

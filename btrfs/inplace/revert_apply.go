@@ -146,7 +146,7 @@ func (p *revertPlan) rewrite(ctx context.Context, r *reverter, number uint64) (e
 // restrictAccess leaves a file to the owner that it has in the snapshot, until its attributes are restored.
 // The old content must not appear under the present permissions, and half a program must not run.
 func restrictAccess(file *os.File, to fstree.FullInode) error {
-	if err := file.Chown(int(to.Uid), int(to.Gid)); err != nil {
+	if err := file.Chown(int(to.UID), int(to.GID)); err != nil {
 		return err
 	}
 	return file.Chmod(os.FileMode(to.Mode & 0o600))

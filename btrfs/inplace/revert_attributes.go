@@ -95,7 +95,7 @@ func (t revertTrees) wantedFlags(live, to fstree.FullInode) fstree.Flags {
 
 // sameAttributes compares everything but content, names and times.
 func (t revertTrees) sameAttributes(live, to fstree.FullInode) (bool, error) {
-	sameOwner := live.Uid == to.Uid && live.Gid == to.Gid
+	sameOwner := live.UID == to.UID && live.GID == to.GID
 	if !sameOwner || live.Mode != to.Mode || live.Flags&fstree.RestoredFlags != t.wantedFlags(live, to) {
 		return false, nil
 	}
@@ -115,7 +115,7 @@ func (t revertTrees) restoreAttributes(live fstree.Handle, to fstree.FullInode) 
 	at := fmt.Sprintf("/proc/self/fd/%d", file.Fd())
 
 	// The owner comes first, because changing it clears the setuid bit and the file capabilities.
-	if err := unix.Fchownat(int(file.Fd()), "", int(to.Uid), int(to.Gid), unix.AT_EMPTY_PATH); err != nil {
+	if err := unix.Fchownat(int(file.Fd()), "", int(to.UID), int(to.GID), unix.AT_EMPTY_PATH); err != nil {
 		return fmt.Errorf("set owner: %w", err)
 	}
 	have, want, err := t.xattrsOfBoth(live.Number, to.Number)

@@ -330,7 +330,7 @@ func (p *revertPlanner) compareFiles(ctx context.Context, live, to fstree.FullIn
 	}
 	if !same {
 		// The program that put another file under this name may still have it open.
-		isTrusted := p.areTwins(live, to) || live.Uid == to.Uid
+		isTrusted := p.areTwins(live, to) || live.UID == to.UID
 		isWritable := to.IsRegular() && live.Flags&fstree.FlagVerity == 0 && !p.busy[live.Number]
 		if !isTrusted || !isWritable {
 			return fileUnusable, nil

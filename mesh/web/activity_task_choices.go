@@ -42,22 +42,31 @@ var fixedChoices = map[string][]form.Option{
 // usualChoices has the values that are offered for the settings that also take others.
 var usualChoices = map[string][]form.Option{
 	"verify-every": {
-		{Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"}, {Value: "90d", Label: "90 days"},
+		{Value: "7d", Label: "7 days"},
+		{Value: "30d", Label: "30 days"},
+		{Value: "90d", Label: "90 days"},
 		{Value: off, Label: "Never"},
 	},
 	awayInput: {
-		{Value: off, Label: "It must always be there"}, {Value: "2d", Label: "2 days"}, {Value: "7d", Label: "7 days"},
-		{Value: "14d", Label: "14 days"}, {Value: "30d", Label: "30 days"},
+		{Value: off, Label: "It must always be there"},
+		{Value: "2d", Label: "2 days"},
+		{Value: "7d", Label: "7 days"},
+		{Value: "14d", Label: "14 days"},
+		{Value: "30d", Label: "30 days"},
 	},
 	keepAtLeastInput: {
-		{Value: "last=2", Label: "The 2 latest restore points"}, {Value: "7d", Label: "7 days"}, {Value: "30d", Label: "30 days"},
+		{Value: "last=2", Label: "The 2 latest restore points"},
+		{Value: "7d", Label: "7 days"},
+		{Value: "30d", Label: "30 days"},
 		{Value: "1y", Label: "1 year"},
 	},
 }
 
 var (
 	usualIntervals = []form.Option{
-		{Value: "5m", Label: "Every 5 minutes"}, {Value: "15m", Label: "Every 15 minutes"}, {Value: "1h", Label: "Every hour"},
+		{Value: "5m", Label: "Every 5 minutes"},
+		{Value: "15m", Label: "Every 15 minutes"},
+		{Value: "1h", Label: "Every hour"},
 		{Value: "1d", Label: "Every day"},
 	}
 	usualHistories = []form.Option{

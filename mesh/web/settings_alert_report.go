@@ -15,7 +15,8 @@ func reportField(to *string, current string) *form.Field {
 	return &form.Field{
 		Name: "report", Label: "Report", Kind: form.SelectField, Value: current, Read: form.Into(to, form.Trimmed),
 		Options: []form.Option{
-			{Value: control.ReportOff, Label: "None"}, {Value: control.ReportWeekly, Label: "Weekly, on Monday at 8:00"},
+			{Value: control.ReportOff, Label: "None"},
+			{Value: control.ReportWeekly, Label: "Weekly, on Monday at 8:00"},
 			{Value: control.ReportDaily, Label: "Daily, at 8:00"},
 		},
 		Help: "A summary of all places and open problems, sent also when all is well.",

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4" //nolint:depguard // it counts the entries of a half migrated store, which package state would finish
 
 	"btrmesh/test/support/lab"
 )

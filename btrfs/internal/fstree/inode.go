@@ -66,7 +66,7 @@ func (i FullInode) IsFile() bool { return i.Mode != 0 && !i.IsDir() }
 // FullInode is an inode with all attributes that a revert restores, except the extended ones.
 type FullInode struct {
 	FileInode
-	Uid, Gid uint32
+	UID, GID uint32
 	Device   uint64           // in the format of mknod(2)
 	Times    [2]unix.Timespec // of access and modification
 }
@@ -91,7 +91,7 @@ func FullInodeOf(it Item) FullInode {
 	}
 	device := le.Uint32(b[rdev:])
 	return FullInode{
-		FileInode: file, Uid: le.Uint32(b[uid:]), Gid: le.Uint32(b[gid:]),
+		FileInode: file, UID: le.Uint32(b[uid:]), GID: le.Uint32(b[gid:]),
 		Device: unix.Mkdev(device>>minorBits, device&(1<<minorBits-1)),
 		Times:  [2]unix.Timespec{at(atime), at(mtime)},
 	}

@@ -56,7 +56,6 @@ type Deps struct {
 
 	StateDir string
 	Rockstor bool // it manages the shares of this machine
-
 }
 
 // Service keeps the inventory of one appliance. It is safe for concurrent use.

@@ -103,7 +103,7 @@ func (f *Field) Input() string {
 	return f.Value
 }
 
-// A reader parses the text of a field into an API request. what names the field in errors.
+// A Reader parses the text of a field into an API request. what names the field in errors.
 type Reader func(what, text string) error
 
 // Into returns a reader that stores the result of a parser, such as those of package input.
