@@ -90,6 +90,8 @@ func Parse(text string) (Manifest, error) {
 		case "appliance":
 			m.Appliances = append(m.Appliances, Appliance{Line: t.line})
 			set = m.Appliances[len(m.Appliances)-1].set
+		default:
+			return m, At(t.line, problem.Usage("unknown table %.40q.", t.kind).Fact(expectedTables))
 		}
 		for _, f := range t.fields {
 			if err := set(f); err != nil {

@@ -8,7 +8,7 @@ import (
 
 func TestParse_ReadsValuesAndLines(t *testing.T) {
 	m, err := Parse("\ufeff[[task]]\r\nShare = 'a'\r\nlocal_only = true\r\n\r\n[[ policy ]]\nshare = ['b', 'c']\ncopies = 2\nexclude = []\n" +
-		"[[task]] # second\nshare = 'd'\nevery = 600\n")
+		"[[Task]] # second\nshare = 'd'\nevery = 600\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,16 +22,16 @@ func TestParse_ReadsValuesAndLines(t *testing.T) {
 
 func TestParse_RefusesWhatItCannotReadWhole(t *testing.T) {
 	for text, want := range map[string]string{
-		"share = 'a'":            `line 1: invalid TOML: unknown key "share"`,
-		"\n[[tasks]]":            `line 2: invalid TOML: unknown key "tasks"`,
-		"[task]\nshare = 'a'":    "task",
-		"task = [{share = 'a'}]": "must begin with the line [[task]]",
-		"[[task]]\nshare = 'a'\n[[Task]]\nshare = 'b'": "alike",
-		"[[task]]\nkeep-source = 1\nkeep_source = 2":   "keep-source is given twice",
-		"[[task]]\nshare = [['a']]":                    "wrong kind of value",
-		"[[task]]\nshare = {a = 1}":                    "wrong kind of value",
-		"[[task]]\nshare = 'caf\xe9'":                  "share is not text in UTF-8",
-		"[[task]]\n\u00a0share = 'a'":                  "non-breaking",
+		"share = 'a'":                                "wrong kind of value",
+		"\n[[tasks]]":                                `line 2: unknown table "tasks"`,
+		"[task]\nshare = 'a'":                        "task",
+		"task = [{share = 'a'}]":                     "double brackets",
+		"[[task]]\nshare = '''\n[[task]]'''":         "line 3: a line of a string",
+		"[[task]]\nkeep-source = 1\nkeep_source = 2": "keep-source is given twice",
+		"[[task]]\nshare = [['a']]":                  "wrong kind of value",
+		"[[task]]\nshare = {a = 1}":                  "wrong kind of value",
+		"[[task]]\nshare = 'caf\xe9'":                "share is not text in UTF-8",
+		"[[task]]\n\u00a0share = 'a'":                "non-breaking",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want an error with %q", text, err, want)

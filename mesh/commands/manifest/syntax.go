@@ -35,47 +35,44 @@ func At(line int, err error) error {
 	return &e
 }
 
-// decoded is a document as the decoder fills it. The keys of a table are open, because package setting supplies most of them.
-type decoded struct {
-	Policy, Exception, Task, Grant, Appliance []map[string]parse.Values
-}
+// decoded has the tables of a document by their names. It is no struct, because the decoder takes quadratic time to list
+// unknown keys, and package setting supplies most of the known ones.
+type decoded map[string][]map[string]parse.Values
 
 // header finds the lines of the tables. The decoder does not report where it has read a valid value.
-var header = regexp.MustCompile(`^\s*\[\[\s*(policy|exception|task|grant|appliance)\s*\]\]`)
+var header = regexp.MustCompile(`^\s*\[\[\s*(\w+)\s*\]\]`)
 
 // readTables returns the tables of a document in their order.
 func readTables(text string) ([]table, error) {
-	var d decoded
-	if problems := parse.TOML(text, &d); len(problems) > 0 {
+	var unread decoded
+	if problems := parse.TOML(text, &unread); len(problems) > 0 {
 		err := problem.Usage("invalid TOML: %s.", problems[0].Message).Fact(expectedTables)
 		if problems[0].Line == 0 {
 			return nil, err
 		}
 		return nil, At(problems[0].Line, err)
 	}
-	unread := map[string][]map[string]parse.Values{
-		"policy": d.Policy, "exception": d.Exception, "task": d.Task, "grant": d.Grant, "appliance": d.Appliance,
-	}
 	var tables []table
-	lines := strings.Split(strings.ToLower(text), "\n")
+	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		match := header.FindStringSubmatch(line)
 		if match == nil {
 			continue
 		}
-		t := table{kind: match[1], line: i + 1}
-		if len(unread[t.kind]) == 0 {
-			return nil, At(t.line, problem.Usage("spell every [[%s]] alike, and do not put one in a string.", t.kind))
+		name := match[1]
+		t := table{kind: strings.ToLower(name), line: i + 1}
+		if len(unread[name]) == 0 {
+			return nil, At(t.line, problem.Usage("a line of a string cannot begin with [[%.40s]].", name))
 		}
-		if err := t.add(unread[t.kind][0], lines[t.line:]); err != nil {
+		if err := t.add(unread[name][0], lines[t.line:]); err != nil {
 			return nil, err
 		}
-		unread[t.kind] = unread[t.kind][1:]
+		unread[name] = unread[name][1:]
 		tables = append(tables, t)
 	}
-	for kind, left := range unread {
+	for name, left := range unread {
 		if len(left) > 0 {
-			return nil, problem.Usage("each %s must begin with the line [[%[1]s]].", kind)
+			return nil, problem.Usage("%.40q is not written as a table in double brackets.", name).Fact(expectedTables)
 		}
 	}
 	return tables, nil
@@ -83,7 +80,7 @@ func readTables(text string) ([]table, error) {
 
 const expectedTables = "the file consists of [[policy]], [[exception]], [[task]], [[grant]] and [[appliance]] tables"
 
-// add gives t its fields, in their order. below has the lines after its header, in lower case. Keys are case-insensitive, and
+// add gives t its fields, in their order. below has the lines after its header. Keys are case-insensitive, and
 // may have underscores for dashes.
 func (t *table) add(values map[string]parse.Values, below []string) error {
 	if len(values) > maxKeys {
@@ -91,7 +88,7 @@ func (t *table) add(values map[string]parse.Values, below []string) error {
 	}
 	for written, value := range values {
 		key := strings.ToLower(written)
-		f := field{key: strings.ReplaceAll(key, "_", "-"), line: t.line + linesTo(key, below), values: append(parse.Values{}, value...)}
+		f := field{key: strings.ReplaceAll(key, "_", "-"), line: t.line + linesTo(written, below), values: append(parse.Values{}, value...)}
 		if slices.ContainsFunc(t.fields, func(other field) bool { return other.key == f.key }) {
 			return At(t.line, problem.Usage("%.40s is given twice.", f.key))
 		}
