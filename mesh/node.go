@@ -68,10 +68,11 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	p.Pools.Log = cfg.Log
 	n := &Node{
 		host: p, store: p.Store, pools: p.Pools, cfg: cfg, log: cfg.Log, me: p.Identity.ID(), events: events, started: time.Now(),
-		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log, Timeout: cfg.HookTimeout},
+		runs: runs.NewSet(), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log, Timeout: cfg.HookTimeout},
 		wake: make(chan struct{}, 1),
 	}
 	n.fresh.Now = n.now
+	n.limits = runs.NewLimits(n.localNow)
 	rand.Read(n.instance[:])
 	at, err := netip.ParseAddrPort(p.Conn.LocalAddr().String())
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/bandwidth"
 )
 
 // Peer holds the addresses and last contact of another appliance, which need not be a member.
@@ -18,6 +19,8 @@ type Peer struct {
 
 	Lanes      string `cbor:"10,keyasint,omitzero"` // data transport: "quic", "tcp" or empty for automatic
 	LimitBytes int64  `cbor:"11,keyasint,omitzero"` // total wire bytes per second to the peer; 0 for no limit
+	// LimitHours says when LimitBytes applies.
+	LimitHours bandwidth.Hours `cbor:"12,keyasint,omitzero"`
 
 	Draining bool `cbor:"20,keyasint,omitzero"` // this appliance moves its copies away from the peer
 	// Successor is the appliance that the owner chose for the copies of a drained or replaced peer. It may be zero.
@@ -30,6 +33,17 @@ type Peer struct {
 	// PredatesTrust means that the peer was a member under a release without trust, and has not been asked for its
 	// grants since.
 	PredatesTrust bool `cbor:"32,keyasint,omitzero"`
+}
+
+// Limit returns the bandwidth limit for all transfers with the peer.
+func (p Peer) Limit() bandwidth.Limit {
+	return bandwidth.Limit{BytesPerSecond: p.LimitBytes, Hours: p.LimitHours}
+}
+
+// SetLimit changes the result of Limit.
+func (p *Peer) SetLimit(limit bandwidth.Limit) {
+	p.LimitBytes = limit.BytesPerSecond
+	p.LimitHours = limit.Hours
 }
 
 // Trust says whether policies and drains may choose a peer to hold this appliance's data.

@@ -66,8 +66,8 @@ func applianceCommand() command {
 			args: []string{"APPLIANCE", "RATE|off"}, run: runApplianceLimit,
 			help: commandDoc{
 				summary:  "Limit the total bandwidth to an appliance",
-				details:  "RATE is in bytes per second and is shared by all runs.",
-				examples: []string{"sudo btrmesh appliance limit nas-b 5M"},
+				details:  limitHelp,
+				examples: []string{"sudo btrmesh appliance limit nas-b 5M", "sudo btrmesh appliance limit nas-b '1M on mon-fri 08:00-18:00'"},
 			},
 		},
 		leaf{
@@ -203,7 +203,7 @@ func runApplianceShow(s *session) error {
 		return append(lines,
 			detail("sends", sends+" to this appliance, with access to "+s.PoolUses(a.MayWrite)),
 			detail("receives", receives+" from this appliance, which has access to "+s.PoolUses(a.MayReceive)),
-			detail("lanes", cmp.Or(a.Lanes, control.LanesAuto)+"    limit "+s.Limit(a.LimitBytesPerSecond)))
+			detail("lanes", cmp.Or(a.Lanes, control.LanesAuto)+"    limit "+s.PlaceLimit(a.Limit())))
 	})
 }
 

@@ -1,8 +1,7 @@
 package main
 
 import (
-	"cmp"
-
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -11,47 +10,50 @@ import (
 )
 
 func runApplianceLimit(s *session) error {
-	rate, err := s.limitArgument()
+	limit, err := s.limitArgument()
 	if err != nil {
 		return err
 	}
-	req := control.SetLimit{Appliance: s.arg(0), LimitBytesPerSecond: rate, Dry: s.dry}
+	req := control.SetLimit{Appliance: s.arg(0), LimitBytesPerSecond: limit.BytesPerSecond, LimitHours: limit.Hours, Dry: s.dry}
 	return ask(s, control.RouteApplianceLimit, req, func(c control.LineChange) []string {
 		return s.limitLines(limitChange{
-			place: c.Appliance, limit: c.LimitBytesPerSecond, isUnchanged: c.Unchanged, runs: c.Runs,
+			place: c.Appliance, limit: c.Limit(), isUnchanged: c.Unchanged, runs: c.Runs,
 			undo: shell.Command("sudo btrmesh appliance limit %s off", c.Appliance),
 		})
 	})
 }
 
 func runVaultLimit(s *session) error {
-	rate, err := s.limitArgument()
+	limit, err := s.limitArgument()
 	if err != nil {
 		return err
 	}
-	req := control.LimitVault{Vault: s.arg(0), LimitBytesPerSecond: rate, Dry: s.dry}
+	req := control.LimitVault{Vault: s.arg(0), LimitBytesPerSecond: limit.BytesPerSecond, LimitHours: limit.Hours, Dry: s.dry}
 	return ask(s, control.RouteVaultLimit, req, func(c control.VaultChange) []string {
 		return s.limitLines(limitChange{
-			place: "vault " + c.Vault.Name, limit: c.Vault.LimitBytesPerSecond, isUnchanged: c.Unchanged,
+			place: "vault " + c.Vault.Name, limit: c.Vault.Limit(), isUnchanged: c.Unchanged,
 			undo: shell.Command("sudo btrmesh vault limit %s off", c.Vault.Name),
 		})
 	})
 }
 
-// limitArgument returns the rate that follows the name of a place, in bytes per second.
-func (s *session) limitArgument() (int64, error) {
-	rate, wrong := input.Rate("the limit", s.arg(1))
-	wrong = cmp.Or(wrong, warnOfDoubt(s.line, "bwlimit", s.arg(1)))
-	if wrong != nil {
-		return 0, withUsage(s.line, problem.AsError(wrong))
+// limitHelp describes the argument of the commands that limit a place.
+const limitHelp = "RATE is in bytes per second and is shared by all runs. It may have weekdays and hours, by this appliance's clock, " +
+	"and a rate for all other times: '1M on mon-fri 08:00-18:00, else 5M'. Without that rate, the other times have no limit."
+
+// limitArgument returns the limit that follows the name of a place.
+func (s *session) limitArgument() (bandwidth.Limit, error) {
+	limit, err := input.Limit("the limit", s.arg(1))
+	if err != nil {
+		return bandwidth.Limit{}, withUsage(s.line, problem.AsError(err))
 	}
-	return rate, nil
+	return limit, nil
 }
 
 // limitChange is the new bandwidth limit of a place.
 type limitChange struct {
 	place, undo string
-	limit       *int64 // nil: off
+	limit       bandwidth.Limit
 	isUnchanged bool
 	runs        int64 // active ones
 }
@@ -63,9 +65,9 @@ func (s *session) limitLines(c limitChange) []string {
 	}
 	switch {
 	case c.isUnchanged:
-		return []string{"the limit to " + c.place + " is already " + s.Limit(c.limit) + "."}
-	case c.limit == nil:
+		return []string{"the limit to " + c.place + " is already " + s.PlaceLimit(c.limit) + "."}
+	case c.limit == bandwidth.Limit{}:
 		return []string{"✓ removed the bandwidth limit to " + c.place + end}
 	}
-	return []string{"✓ total bandwidth to " + c.place + " is limited to " + s.Limit(c.limit) + end, "  Undo: " + c.undo}
+	return []string{"✓ total bandwidth to " + c.place + " is limited to " + s.PlaceLimit(c.limit) + end, "  Undo: " + c.undo}
 }

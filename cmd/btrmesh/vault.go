@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
@@ -80,7 +81,7 @@ func vaultCommand() command {
 			name: "limit", args: []string{"NAME", "RATE|off"}, dry: true, run: runVaultLimit,
 			help: commandDoc{
 				summary:  "Limit the total bandwidth to a vault",
-				details:  "RATE is in bytes per second and is shared by all runs.",
+				details:  limitHelp,
 				examples: []string{"sudo btrmesh vault limit usb 5M"},
 			},
 		},
@@ -254,8 +255,8 @@ func runVaultList(s *session) error {
 	var notes []string
 	titles := []string{"NAME", "LOCATION", "STATE", ">SHARES", ">SNAPSHOTS", ">DAMAGED", ">STORED", ">FREE", ">CHECKED"}
 	t := newTable(titles, a.Value, func(v control.Vault) row {
-		if v.LimitBytesPerSecond != nil {
-			notes = append(notes, "Total bandwidth to vault "+v.Name+" is limited to "+s.Limit(v.LimitBytesPerSecond)+".")
+		if v.Limit() != (bandwidth.Limit{}) {
+			notes = append(notes, "Total bandwidth to vault "+v.Name+" is limited to "+s.PlaceLimit(v.Limit())+".")
 		}
 		for _, w := range v.Warnings {
 			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints, func(hint string) string { return "  hint: " + hint }))

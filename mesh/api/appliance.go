@@ -14,7 +14,6 @@ import (
 	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -133,7 +132,9 @@ func (a *API) fillAppliance(shown *control.Appliance, m certs.Member) {
 	}
 	shown.Addresses = a.Peers.KnownAddresses(m.ID)
 	shown.Lanes = a.Peers.LanePolicy(m.ID).String()
-	shown.LimitBytesPerSecond = apiview.UnlessZero(uint64(runs.BytesOf(a.Limits.Peer(m.ID).Limit())))
+	limit := a.Limits.OfPeer(m.ID)
+	shown.LimitBytesPerSecond = apiview.UnlessZero(uint64(limit.BytesPerSecond))
+	shown.LimitHours = limit.Hours
 	if info := a.Peers.Get(m.ID).Info; !info.Time.IsZero() {
 		shown.ServiceOn = &info.ServiceOn
 		for _, p := range info.Pools {

@@ -78,12 +78,12 @@ func (a *API) SetLimit(_ context.Context, req control.SetLimit) (control.LineCha
 	if err != nil {
 		return control.LineChange{}, err
 	}
-	done, err := a.svc.Roster.SetLimit(peer, req.LimitBytesPerSecond, req.DryRun)
+	done, err := a.svc.Roster.SetLimit(peer, req.Limit(), req.DryRun)
 	if err != nil {
 		return control.LineChange{}, err
 	}
 	return a.showLineChange(done, req.Would("set the bandwidth limit for %s to %s instead of %s",
-		peer.Name, quantity.IEC.Limit(done.New.LimitBytes), quantity.IEC.Limit(done.Old.LimitBytes))), nil
+		peer.Name, done.New.Limit().Format(quantity.IEC.Limit), done.Old.Limit().Format(quantity.IEC.Limit))), nil
 }
 
 // showLineChange renders a change of the transfer settings. dryRun is nil for a real one.
@@ -94,7 +94,8 @@ func (a *API) showLineChange(c roster.PeerChange, dryRun *control.Plan) control.
 	active := seq.Filter(a.Runs.All(), func(r *runs.Run) bool { return r.Stored().Side == state.Send && r.Stored().Peer == c.New.ID })
 	return control.LineChange{
 		Appliance: c.New.Name, Lanes: peers.LanesOf(c.New), LimitBytesPerSecond: apiview.UnlessZero(uint64(c.New.LimitBytes)),
-		Runs: int64(len(active)), Unchanged: peers.LanesOf(c.Old) == peers.LanesOf(c.New) && c.Old.LimitBytes == c.New.LimitBytes,
+		LimitHours: c.New.LimitHours, Runs: int64(len(active)),
+		Unchanged: peers.LanesOf(c.Old) == peers.LanesOf(c.New) && c.Old.Limit() == c.New.Limit(),
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/placement"
 )
 
@@ -28,9 +27,9 @@ func (a *API) addLoads(shown *control.PolicyChange, c policy.Change) {
 }
 
 func (a *API) loadOf(d placement.Demand, settings control.TaskSettings) control.PlaceLoad {
-	pace := policy.Pace{Task: plan.HoursOf(settings), Place: runs.BytesOf(a.Limits.Peer(d.Place.Appliance).Limit())}
+	pace := policy.Pace{Task: plan.HoursOf(settings), Place: a.Limits.OfPeer(d.Place.Appliance)}
 	if v, err := a.svc.Vaults.OfPool(d.Place.Pool); err == nil {
-		pace.Place = v.State().LimitBytesPerSecond
+		pace.Place = v.State().Limit()
 		if d.Room == nil {
 			d.Room = v.FreeForData()
 		}
@@ -38,7 +37,7 @@ func (a *API) loadOf(d placement.Demand, settings control.TaskSettings) control.
 	parallel := policy.Parallel(len(d.Sizes))
 	load := control.PlaceLoad{
 		Target: a.svc.View.Target(d.Place), EstimateBytes: d.Bytes(), ParallelTasks: int64(parallel),
-		LimitBytesPerSecond: pace.Rate(parallel), PlaceLimitBytesPerSecond: pace.Place,
+		LimitBytesPerSecond: pace.Rate(parallel), PlaceLimitBytesPerSecond: pace.Place.Highest(),
 		EstimateSeconds: math.Ceil(pace.Seconds(d.Sizes, a.Now().In(a.Zone()))),
 	}
 	if d.Room != nil {

@@ -272,13 +272,13 @@ func (a *API) LimitVault(_ context.Context, req control.LimitVault) (control.Vau
 	if err != nil {
 		return control.VaultChange{}, err
 	}
-	old := v.State().LimitBytesPerSecond
-	if err := a.svc.VaultJobs.SetLimit(v, req.LimitBytesPerSecond, req.DryRun); err != nil {
+	old, limit := v.State().Limit(), req.Limit().Normal()
+	if err := a.svc.VaultJobs.SetLimit(v, req.Limit(), req.DryRun); err != nil {
 		return control.VaultChange{}, err
 	}
-	change := control.VaultChange{Known: true, Unchanged: old == req.LimitBytesPerSecond}
+	change := control.VaultChange{Known: true, Unchanged: old == limit}
 	change.Plan = req.Would("set the bandwidth limit for vault %s to %s instead of %s",
-		v.Name(), quantity.IEC.Limit(req.LimitBytesPerSecond), quantity.IEC.Limit(old))
+		v.Name(), limit.Format(quantity.IEC.Limit), old.Format(quantity.IEC.Limit))
 	change.Vault, err = a.showVault(v)
 	return change, err
 }

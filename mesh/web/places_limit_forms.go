@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -11,8 +12,8 @@ import (
 )
 
 func (s *Server) limitVault(v control.Vault) *form.Form {
-	return limitForm("vault "+v.Name, v.LimitBytesPerSecond, func(ctx context.Context, limit int64) error {
-		_, err := s.API.LimitVault(ctx, control.LimitVault{Vault: v.Name, LimitBytesPerSecond: limit})
+	return limitForm("vault "+v.Name, v.Limit(), func(ctx context.Context, limit bandwidth.Limit) error {
+		_, err := s.API.LimitVault(ctx, control.LimitVault{Vault: v.Name, LimitBytesPerSecond: limit.BytesPerSecond, LimitHours: limit.Hours})
 		return err
 	})
 }
@@ -22,21 +23,22 @@ func (s *Server) limitAppliance(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
-	return limitForm(a.Name, a.LimitBytesPerSecond, func(ctx context.Context, limit int64) error {
-		_, err := s.API.SetLimit(ctx, control.SetLimit{Appliance: a.Name, LimitBytesPerSecond: limit})
+	return limitForm(a.Name, a.Limit(), func(ctx context.Context, limit bandwidth.Limit) error {
+		_, err := s.API.SetLimit(ctx, control.SetLimit{Appliance: a.Name, LimitBytesPerSecond: limit.BytesPerSecond, LimitHours: limit.Hours})
 		return err
 	}), nil
 }
 
 // limitForm asks for the bandwidth limit of a whole place.
-func limitForm(place string, current *int64, save func(ctx context.Context, bytesPerSecond int64) error) *form.Form {
-	var limit int64
+func limitForm(place string, current bandwidth.Limit, save func(context.Context, bandwidth.Limit) error) *form.Form {
+	var limit bandwidth.Limit
 	return &form.Form{
 		Title: "Limit the speed to " + place, Button: "Save",
 		Intro: []string{"All shares together stay within this limit. It also applies to the copies that are running."},
 		Fields: []*form.Field{{
-			Name: "bwlimit", Label: "Bandwidth limit", Value: input.SizeText(orZero(current)), Default: "off",
-			Help: "For example 500K, 10 MB/s or 100 Mbit/s.", Read: form.Into(&limit, input.Rate), Codes: []string{problem.CodeBadRate},
+			Name: "bwlimit", Label: "Bandwidth limit", Value: input.LimitText(current), Default: "off",
+			Help: "For example 500K, 10 MB/s or 100 Mbit/s. For some hours only: 1 MB/s on mon-fri 08:00-18:00, else 5 MB/s.",
+			Read: form.Into(&limit, input.Limit), Codes: []string{problem.CodeBadRate},
 		}},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return form.Done("Saved the limit for %s.", place), save(ctx, limit)

@@ -160,7 +160,8 @@ func New(a Appliance) *Set {
 	})
 	mountAt := func(path string) *stall.Mount { return a.Pools.Mounts.At(path) }
 	s.Vaults = vaultpool.New(vaultpool.Deps{
-		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
+		Zone: a.Zone,
+		Me:   a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
 		Dial: a.DialBucket, DialHost: a.Net.DialHost, MountAt: mountAt,
 		IsReserved: func(name string, vault btrfs.UUID) (bool, error) { return s.VaultJobs.IsReserved(name, vault) }, // it is built later
 	})

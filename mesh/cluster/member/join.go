@@ -137,7 +137,7 @@ func (r *Registry) remember(tx *state.Tx, peer state.Peer, grant state.Grant) er
 	peer.Paired, peer.LastSeen = now, now
 	peer.Trust = state.TrustGiven
 	peer.Lanes = known.Lanes
-	peer.LimitBytes = known.LimitBytes
+	peer.SetLimit(known.Limit())
 	peer.Draining = known.Draining
 	for _, address := range known.SetByHand {
 		if !slices.Contains(peer.SetByHand, address) {

@@ -5,25 +5,26 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/bandwidth"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/replication/source"
 )
 
 // Pace holds the bandwidth limits of the copies to one place.
 type Pace struct {
-	Task  plan.Hours // of each task
-	Place int64      // bytes per second for all tasks together; 0: none
+	Task  plan.Hours      // of each task
+	Place bandwidth.Limit // for all tasks together
 }
 
 // Parallel returns how many of some first copies to one place run at a time.
 func Parallel(copies int) int { return min(copies, source.MaxPerPeer) }
 
-// Rate returns the bytes per second of some parallel runs within their window, or 0 if they have no limit.
-func (p Pace) Rate(runs int) int64 { return p.capped(p.Task.Limit, runs) }
+// Rate returns the highest bytes per second of some parallel runs, or 0 if they have no limit at some time.
+func (p Pace) Rate(runs int) int64 { return capped(p.Task.Limit, p.Place.Highest(), runs) }
 
-func (p Pace) capped(taskLimit int64, runs int) int64 {
+func capped(taskLimit, placeLimit int64, runs int) int64 {
 	sum := max(taskLimit*int64(runs), taskLimit) // the product of an absurd limit overflows
-	return min(cmp.Or(sum, p.Place), cmp.Or(p.Place, sum))
+	return min(cmp.Or(sum, placeLimit), cmp.Or(placeLimit, sum))
 }
 
 // Seconds estimates how long first copies of some sizes take at the limits, including the waits for their window,
@@ -56,8 +57,11 @@ func (p Pace) secondsFor(bytes float64, runs int, start time.Time) float64 {
 	now := start
 	for now.Sub(start) < horizon {
 		allowed := p.Task.At(now, now.Location())
+		if change := p.Place.NextChange(now); !change.IsZero() && (allowed.Until.IsZero() || change.Before(allowed.Until)) {
+			allowed.Until = change
+		}
 		if allowed.Run {
-			rate := float64(p.capped(allowed.Limit, runs))
+			rate := float64(capped(allowed.Limit, p.Place.At(now), runs))
 			needed := (bytes - sent) / rate
 			open := allowed.Until.Sub(now).Seconds()
 			if allowed.Until.IsZero() || needed <= open {

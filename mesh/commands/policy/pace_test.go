@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/bandwidth"
 	"btrmesh/mesh/core/plan"
 )
 
@@ -23,10 +24,10 @@ func TestPace_Seconds(t *testing.T) {
 		want  float64
 	}{
 		"no limit":            {Pace{}, []int64{100}, 0},
-		"only the place":      {Pace{Place: 10}, []int64{100, 300}, 40},
+		"only the place":      {Pace{Place: bandwidth.Limit{BytesPerSecond: 10}}, []int64{100, 300}, 40},
 		"two tasks at a time": {Pace{Task: perTask}, []int64{100, 100, 100, 100}, 20},
 		"one large share":     {Pace{Task: perTask}, []int64{1000, 10, 10}, 100},
-		"both limits":         {Pace{Task: perTask, Place: 16}, []int64{80, 180}, 20},
+		"both limits":         {Pace{Task: perTask, Place: bandwidth.Limit{BytesPerSecond: 16}}, []int64{80, 180}, 20},
 		"a second night":      {Pace{Task: nightly}, []int64{9 * hour}, 35 * hour},
 		"a hundred nights":    {Pace{Task: nightly}, []int64{800 * hour}, 2400 * hour},
 		"slower by day":       {Pace{Task: plan.Hours{Limit: 10, Window: night, Outside: 1}}, []int64{20 * hour}, 11 * hour},

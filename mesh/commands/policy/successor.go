@@ -9,7 +9,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/facts/shares"
@@ -106,13 +105,13 @@ func (svc *Service) passLine(r *records, lost, successor certs.ID) error {
 		return nil
 	}
 	err := svc.changePeer(r, successor, false, func(p *state.Peer) {
-		p.LimitBytes = cmp.Or(p.LimitBytes, old.LimitBytes)
+		p.SetLimit(cmp.Or(p.Limit(), old.Limit()))
 		p.Lanes = cmp.Or(p.Lanes, old.Lanes)
 	})
 	if err != nil {
 		return err
 	}
-	runs.SetRate(svc.Limits.Peer(successor), r.peer(successor).LimitBytes)
+	svc.Limits.SetPeer(successor, r.peer(successor).Limit())
 	return svc.changePeer(r, lost, false, func(p *state.Peer) {
 		p.Successor = successor
 		p.Draining = false

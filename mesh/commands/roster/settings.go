@@ -4,11 +4,12 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/event"
-	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state"
 	"btrmesh/stream/transfer"
@@ -83,11 +84,11 @@ func (svc *Service) SetLanes(peer state.Peer, lanes string, dry bool) (PeerChang
 }
 
 // SetLimit limits the total bandwidth to a peer. It also applies to active runs.
-func (svc *Service) SetLimit(peer state.Peer, bytesPerSecond int64, dry bool) (PeerChange, error) {
-	if err := setting.CheckRate("limit", bytesPerSecond); err != nil {
+func (svc *Service) SetLimit(peer state.Peer, limit bandwidth.Limit, dry bool) (PeerChange, error) {
+	if err := setting.CheckPlaceLimit(limit); err != nil {
 		return PeerChange{}, err
 	}
-	return svc.changeTransfer(peer, dry, func(p *state.Peer) { p.LimitBytes = bytesPerSecond })
+	return svc.changeTransfer(peer, dry, func(p *state.Peer) { p.SetLimit(limit.Normal()) })
 }
 
 func (svc *Service) changeTransfer(peer state.Peer, dry bool, set func(*state.Peer)) (PeerChange, error) {
@@ -99,8 +100,8 @@ func (svc *Service) changeTransfer(peer state.Peer, dry bool, set func(*state.Pe
 		return PeerChange{}, err
 	}
 	if p := change.New; !dry {
-		runs.SetRate(svc.Limits.Peer(p.ID), p.LimitBytes)
-		svc.Log.Info("transfer settings changed", "peer", p.Name, "lanes", peers.LanesOf(p), "bytes_per_second", p.LimitBytes)
+		svc.Limits.SetPeer(p.ID, p.Limit())
+		svc.Log.Info("transfer settings changed", "peer", p.Name, "lanes", peers.LanesOf(p), "limit", input.LimitText(p.Limit()))
 	}
 	return change, nil
 }

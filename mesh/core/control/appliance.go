@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/bandwidth"
+)
 
 // The states of an appliance.
 const (
@@ -57,9 +61,10 @@ type Appliance struct {
 	MayWrite   []PoolUse `json:"may_write,omitempty"`   // local pools granted to it; empty if Self
 	MayReceive []PoolUse `json:"may_receive,omitempty"` // its pools that are granted to us
 
-	AddTasks            []string `json:"add_tasks,omitempty"`              // commands that recreate its tasks to us on a replacement
-	Lanes               string   `json:"lanes,omitempty"`                  // auto, quic or tcp; empty if Self
-	LimitBytesPerSecond *int64   `json:"limit_bytes_per_second,omitempty"` // total for all runs to it; nil: unlimited
+	AddTasks            []string        `json:"add_tasks,omitempty"`              // commands that recreate its tasks to us on a replacement
+	Lanes               string          `json:"lanes,omitempty"`                  // auto, quic or tcp; empty if Self
+	LimitBytesPerSecond *int64          `json:"limit_bytes_per_second,omitempty"` // total for all runs to it; nil: unlimited
+	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"`             // when the limit applies
 }
 
 // PoolUse is a grant as seen from the appliance that got it.
@@ -139,19 +144,21 @@ type SetLanes struct {
 
 // SetLimit limits the total network traffic to an appliance, in bytes per second. 0 removes the limit.
 type SetLimit struct {
-	Appliance           string `json:"-" query:"appliance"`
-	LimitBytesPerSecond int64  `json:"limit_bytes_per_second"`
+	Appliance           string          `json:"-" query:"appliance"`
+	LimitBytesPerSecond int64           `json:"limit_bytes_per_second"`
+	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"` // when the limit applies
 	Dry
 }
 
 // LineChange is the response to SetLanes and SetLimit. It holds the resulting settings.
 type LineChange struct {
-	Appliance           string `json:"appliance,omitempty"`
-	Lanes               string `json:"lanes,omitempty"`
-	LimitBytesPerSecond *int64 `json:"limit_bytes_per_second,omitempty"` // nil: off
-	Unchanged           bool   `json:"unchanged,omitempty"`
-	Runs                int64  `json:"runs,omitempty"` // active runs that are affected
-	Plan                *Plan  `json:"plan,omitempty"`
+	Appliance           string          `json:"appliance,omitempty"`
+	Lanes               string          `json:"lanes,omitempty"`
+	LimitBytesPerSecond *int64          `json:"limit_bytes_per_second,omitempty"` // nil: off
+	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"`             // when the limit applies
+	Unchanged           bool            `json:"unchanged,omitempty"`
+	Runs                int64           `json:"runs,omitempty"` // active runs that are affected
+	Plan                *Plan           `json:"plan,omitempty"`
 }
 
 // Ping is the result of one round trip to an appliance. The request is an ApplianceRequest. No reply is a

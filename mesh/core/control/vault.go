@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/bandwidth"
+)
 
 // VaultState summarises a vault.
 type VaultState string
@@ -39,7 +43,8 @@ type Vault struct {
 	Confirmed bool       `json:"confirmed"`
 	ReadData  bool       `json:"read_data"` // scheduled checks read all of its data
 
-	LimitBytesPerSecond *int64 `json:"limit_bytes_per_second,omitempty"` // for all tasks together; nil: off
+	LimitBytesPerSecond *int64          `json:"limit_bytes_per_second,omitempty"` // for all tasks together; nil: off
+	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"`             // when the limit applies
 
 	Shares           []string `json:"shares"`
 	Snapshots        int64    `json:"snapshots"`
@@ -132,8 +137,9 @@ type RekeyVault struct {
 
 // LimitVault limits the total traffic to a vault, in bytes per second. 0 removes the limit.
 type LimitVault struct {
-	Vault               string `json:"-" query:"vault"`
-	LimitBytesPerSecond int64  `json:"limit_bytes_per_second"`
+	Vault               string          `json:"-" query:"vault"`
+	LimitBytesPerSecond int64           `json:"limit_bytes_per_second"`
+	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"` // when the limit applies
 	Dry
 }
 

@@ -2,10 +2,12 @@ package runs
 
 import (
 	"sync"
+	"time"
 
 	"golang.org/x/time/rate"
 
 	"btrmesh/certs"
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/throttle"
 	"btrmesh/state"
 	"btrmesh/stream/transfer"
@@ -13,8 +15,44 @@ import (
 
 // Limits holds the bandwidth limits of outgoing runs: one per task, and one per target that all
 // runs to that target share. Restores and repairs use them too. Changes apply to active runs immediately.
-// It is safe for concurrent use, and the zero value limits nothing.
-type Limits struct{ all sync.Map } // *rate.Limiter by the name of a task, or the ID of a target
+// It is safe for concurrent use, and initially limits nothing.
+type Limits struct {
+	localNow func() time.Time
+	all      sync.Map // *rate.Limiter by the name of a task, or the ID of a target
+
+	mu    sync.Mutex
+	peers map[certs.ID]bandwidth.Limit
+}
+
+// NewLimits returns Limits whose hours follow a clock, in the zone of its readings.
+func NewLimits(localNow func() time.Time) *Limits {
+	return &Limits{localNow: localNow, peers: map[certs.ID]bandwidth.Limit{}}
+}
+
+// OfPeer returns the limit for all runs to a target.
+func (l *Limits) OfPeer(id certs.ID) bandwidth.Limit {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.peers[id]
+}
+
+// SetPeer changes the limit for all runs to a target.
+func (l *Limits) SetPeer(id certs.ID, limit bandwidth.Limit) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.peers[id] = limit
+	SetRate(l.Peer(id), limit.At(l.localNow()))
+}
+
+// FollowHours gives each target the rate that its limit has now.
+func (l *Limits) FollowHours() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.localNow()
+	for id, limit := range l.peers {
+		SetRate(l.Peer(id), limit.At(now))
+	}
+}
 
 // Task returns the limiter of a task, which is initially unlimited.
 func (l *Limits) Task(name string) *rate.Limiter { return l.of(name) }
@@ -48,7 +86,7 @@ func BytesOf(limit rate.Limit) int64 {
 func (l *Limits) Load(tx *state.Tx) error {
 	peers, err := tx.Peers()
 	for _, p := range peers {
-		SetRate(l.Peer(p.ID), p.LimitBytes)
+		l.SetPeer(p.ID, p.Limit())
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
@@ -47,6 +48,17 @@ func CheckRate(what string, bytesPerSecond int64) error {
 		return fail.BadRate(what, fmt.Sprint(bytesPerSecond))
 	}
 	return nil
+}
+
+// CheckPlaceLimit validates the bandwidth limit of a place.
+func CheckPlaceLimit(limit bandwidth.Limit) error {
+	if err := limit.Hours.Check(); err != nil {
+		return problem.Usage("cannot use the hours of the limit: %v.", err)
+	}
+	if err := CheckRate("limit", limit.BytesPerSecond); err != nil {
+		return err
+	}
+	return CheckRate("limit", limit.Hours.ElseBytesPerSecond)
 }
 
 // checkSchedule also derives the interval from a calendar schedule.

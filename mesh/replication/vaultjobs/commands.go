@@ -8,10 +8,12 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/event"
+	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
@@ -114,15 +116,15 @@ func (svc *Service) IsReserved(name string, vault btrfs.UUID) (bool, error) {
 	return svc.IsAppliance(name) || slices.ContainsFunc(tasks, wroteAnother), nil
 }
 
-// SetLimit limits the total bandwidth to a vault, also for active runs; 0 removes the limit.
-func (svc *Service) SetLimit(v *vaultpool.Vault, bytesPerSecond int64, dry bool) error {
-	if err := setting.CheckRate("limit", bytesPerSecond); err != nil || dry {
+// SetLimit limits the total bandwidth to a vault, also for active runs.
+func (svc *Service) SetLimit(v *vaultpool.Vault, limit bandwidth.Limit, dry bool) error {
+	if err := setting.CheckPlaceLimit(limit); err != nil || dry {
 		return err
 	}
-	if err := v.Update(func(s *vaultpool.State) { s.LimitBytesPerSecond = bytesPerSecond }); err != nil {
+	if err := v.Update(func(s *vaultpool.State) { s.SetLimit(limit.Normal()) }); err != nil {
 		return err
 	}
-	svc.Log.Info("transfer settings changed", "vault", v.Name(), "bytes_per_second", bytesPerSecond)
+	svc.Log.Info("transfer settings changed", "vault", v.Name(), "limit", input.LimitText(limit))
 	svc.Vaults.RequestAttention() // for the manifest
 	return nil
 }

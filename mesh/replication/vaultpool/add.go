@@ -295,7 +295,7 @@ func (s *Set) newState(req Request) State {
 	if predecessor := s.predecessor(req); predecessor != nil {
 		former := predecessor.State()
 		state.ConfirmedAt = former.ConfirmedAt
-		state.LimitBytesPerSecond = former.LimitBytesPerSecond
+		state.SetLimit(former.Limit())
 		state.ReadData = *cmp.Or(req.ReadData, &former.ReadData)
 	}
 	return state

@@ -220,6 +220,7 @@ func (s *Set) inherit(ctx context.Context, req Request, state State, found conte
 	state.Epoch = found.manifest.Epoch + 1
 	state.ReadAt = state.CreatedAt // a recovery must not wait behind a full read
 	state.LimitBytesPerSecond = found.manifest.LimitBytesPerSecond
+	state.LimitHours = found.manifest.LimitHours
 	state.Inherited = found.inheritance(s, req.Name)
 	staging, err := s.stage(req)
 	if err != nil {

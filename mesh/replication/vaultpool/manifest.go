@@ -13,6 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/seq"
 	"btrmesh/vault/format"
 	"btrmesh/vault/repo"
@@ -36,7 +37,8 @@ type manifest struct {
 
 	Differing differing `json:"differing,omitempty"`
 
-	LimitBytesPerSecond int64 `json:"limit_bytes_per_second,omitempty"` // see State
+	LimitBytesPerSecond int64           `json:"limit_bytes_per_second,omitempty"` // see State
+	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"`
 }
 
 // differing holds the notes of the snapshots that verification found to be unlike their source, by local UUID. No check of
@@ -69,9 +71,10 @@ func (m manifest) isNewerThan(other manifest) bool {
 
 // manifestOf returns the manifest for a setup, without its sequence, and the sum of its content.
 func (v *Vault) manifestOf(setup Setup) (manifest, format.ID, error) {
+	limit := v.State().Limit()
 	m := manifest{
 		Owner: v.set.Me, OwnerName: v.set.Name(), Vault: v.name, Epoch: v.State().Epoch, Setup: setup, Records: map[string]json.RawMessage{},
-		LimitBytesPerSecond: v.State().LimitBytesPerSecond,
+		LimitBytesPerSecond: limit.BytesPerSecond, LimitHours: limit.Hours,
 	}
 	v.mu.Lock()
 	records := maps.Clone(v.records)

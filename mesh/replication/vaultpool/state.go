@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/throttle"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
@@ -28,7 +29,8 @@ type State struct {
 	Location Location  `json:"location"`
 	ReadData bool      `json:"read_data,omitempty"` // scheduled checks may download everything from a bucket
 
-	LimitBytesPerSecond int64 `json:"limit_bytes_per_second,omitempty"` // for all tasks together; 0: none
+	LimitBytesPerSecond int64           `json:"limit_bytes_per_second,omitempty"` // for all tasks together; 0: none
+	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"`
 
 	CACert   string     `json:"cacert,omitempty"`   // PEM certificates to trust for its server
 	StoredOn btrfs.UUID `json:"stored_on,omitzero"` // see pools.View
@@ -146,7 +148,7 @@ func (v *Vault) Update(change func(*State)) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.state = changed
-	throttle.Set(v.limit, changed.LimitBytesPerSecond)
+	throttle.Set(v.limit, changed.Limit().At(v.set.localNow()))
 	return nil
 }
 

@@ -31,7 +31,7 @@ type Vault struct {
 	dir     string
 	key     recoverykey.Key
 	storage backend.Backend
-	limit   *rate.Limiter // follows State.LimitBytesPerSecond
+	limit   *rate.Limiter // follows State.Limit
 
 	instance  uint64        // differs each time that a vault is loaded
 	edits     atomic.Uint64 // counts the snapshots whose facts have changed since
@@ -104,7 +104,7 @@ func (s *Set) newVault(name, dir string, state State, key recoverykey.Key, stora
 		set: s, name: name, dir: dir, key: key, storage: storage, state: state, instance: rand.Uint64(),
 		probing: newTurn(), saving: newTurn(), changing: newTurn(), opening: newTurn(),
 		snapshots: map[btrfs.UUID]snapshot{}, records: map[string][]byte{}, ignored: map[format.ID]bool{},
-		limit: throttle.New(state.LimitBytesPerSecond),
+		limit: throttle.New(state.Limit().At(s.localNow())),
 	}
 }
 

@@ -56,7 +56,8 @@ type Deps struct {
 	Build string // version of the program
 	Dir   string // holds one directory for each vault
 	Log   *slog.Logger
-	Now   func() time.Time // the wall clock
+	Now   func() time.Time      // the wall clock
+	Zone  func() *time.Location // of the hours of limits
 
 	// IsReserved reports whether the appliance uses a name for anything but the vault whose pool has a UUID.
 	IsReserved func(name string, vault btrfs.UUID) (bool, error)
@@ -171,15 +172,6 @@ func (s *Set) OfPool(pool string) (*Vault, error) {
 		return nil, fail.VaultNotFound(name)
 	}
 	return v, nil
-}
-
-// LimitOf returns the bandwidth limit of the vault with a pool name in bytes per second, or 0 if there is none.
-func (s *Set) LimitOf(pool string) int64 {
-	name, isVault := model.VaultOf(pool)
-	if v := s.Named(name); isVault && v != nil {
-		return v.State().LimitBytesPerSecond
-	}
-	return 0
 }
 
 // put adds a vault, and replaces any of the same name.

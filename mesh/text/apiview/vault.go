@@ -19,7 +19,7 @@ func Vault(v *vaultpool.Vault, isFull bool) control.Vault {
 		IsBucket: state.Location.Kind() == vaultpool.InBucket,
 		State:    vaultState(v, isFull), Confirmed: state.IsConfirmed(), ReadData: state.ReadData || state.Location.IsDirectory(),
 		Shares: []string{}, StoredBytes: status.StoredBytes, LimitBytesPerSecond: UnlessZero(uint64(state.LimitBytesPerSecond)),
-		CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt, AnsweredAt: status.AnsweredAt,
+		LimitHours: state.LimitHours, CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt, AnsweredAt: status.AnsweredAt,
 	}
 	// Both schedules start at the addition, although nothing was read or pruned then.
 	if !state.ReadAt.Equal(state.CreatedAt) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/quantity"
 )
 
@@ -40,6 +41,9 @@ func (s Style) Limit(bytesPerSecond *int64) string {
 	}
 	return s.Units.Limit(*bytesPerSecond)
 }
+
+// PlaceLimit formats the bandwidth limit of a place, with its hours.
+func (s Style) PlaceLimit(limit bandwidth.Limit) string { return limit.Format(s.Units.Limit) }
 
 // Size inserts a size into format, such as " (quota %s)". It returns "" for nil.
 func (s Style) Size(format string, bytes *int64) string {
