@@ -67,7 +67,7 @@ func applianceCommand() command {
 			help: commandDoc{
 				summary:  "Limit the total bandwidth to an appliance",
 				details:  limitHelp,
-				examples: []string{"sudo btrmesh appliance limit nas-b 5M", "sudo btrmesh appliance limit nas-b '1M on mon-fri 08:00-18:00'"},
+				examples: []string{"sudo btrmesh appliance limit nas-b 5M"},
 			},
 		},
 		leaf{

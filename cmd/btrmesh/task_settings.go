@@ -57,7 +57,7 @@ func checkSettingFlags(c *cli.Context) error {
 		return err
 	}
 	_, err := readSettingFlags(c)
-	return cmp.Or(err, warnOfDoubt(c, "bwlimit", c.String("bwlimit")))
+	return err
 }
 
 // settingsPatch returns the settings of a command that checkSettingFlags has accepted.

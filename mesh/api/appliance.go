@@ -97,7 +97,7 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 		command := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
 			cmp.Or(r.Called, r.Share), a.Name(), r.PoolName, input.SecondsText(int64(r.EverySeconds)))
 		if r.Keep != "" {
-			command += shell.Command(" --keep-target %s", r.Keep)
+			command += shell.Command(" --keep-target %s", input.KeepText(r.Keep))
 		}
 		if r.VerifyEverySeconds > 0 {
 			command += " --verify-every " + input.SecondsText(int64(r.VerifyEverySeconds))

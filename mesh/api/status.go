@@ -160,10 +160,6 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if err != nil {
 		return st, err
 	}
-	noHistory, err := a.singleSnapshotNotes(st.Send)
-	if err != nil {
-		return st, err
-	}
 	if tested.TestedAt.After(st.Verdict.RestoreTestedAt) {
 		st.Verdict.RestoreTestedAt = tested.TestedAt
 	}
@@ -181,7 +177,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
-		a.frozenNotes(ctx), a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), noHistory, returned,
+		a.frozenNotes(ctx), a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), returned,
 		a.leftVaultNotes(ctx, st.FoundVaults), a.doubledVaultNotes(policies, tasks))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		st.Warnings = append(st.Warnings, a.folderNotes(ctx, p, st.Send, len(policies) > 0)...)

@@ -98,11 +98,11 @@ func (l lab) grant() {
 	page.set("Keep restore points for at least", "30 days")
 	page.set("Allowed shares", "photos\nmy music")
 	page.click("Save")
-	page.waitForText("500 means 500 bytes")
+	page.waitForText("500G for gibibytes")
 	page.checkLayout("grant")
 	l.b.wantStored(l.t, "pool list", "!receives_from")
 	page.set("Quota", "1.5 GiB")
-	page.submit("Confirm")
+	page.submit("Save")
 	l.b.wantStored(l.t, "pool list", `"quota_bytes":1610612736`, `"min_keep_seconds":2592000`, `"my music"`, `"guard_off":true`)
 	page.checkLayout("pools")
 

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -66,27 +65,6 @@ func TestRollback_WarnsOfATimeInTheFuture(t *testing.T) {
 				a.T.Errorf("%s: the warnings are %q", to, got)
 			}
 		}
-	})
-}
-
-func TestStatus_NotesRulesThatKeepOneSnapshot(t *testing.T) {
-	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
-		want := func(hint string, count int) {
-			a.T.Helper()
-			if hints := a.HintsWith(hint); len(hints) != count || a.Overview().Exit() != problem.ExitOK {
-				a.T.Errorf("the hints are %q, want %d in a healthy status", hints, count)
-			}
-		}
-		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("yearly=1")}})
-		want("policy edit everything --keep-target 1y", 1)
-		want("task edit", 0)
-		a.Set("docs-nas-b", `{"keep_target":"5y"}`)
-		want("policy edit everything --keep-target 1y", 1)
-		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("1y")}})
-		want("--keep-target", 0)
-		wantRules(a, "docs-nas-b", "yearly=7")
-		a.Set("photos-nas-b", `{"keep_target":"yearly=1"}`)
-		want("task edit photos-nas-b --keep-target 1y", 1)
 	})
 }
 

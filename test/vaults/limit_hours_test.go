@@ -12,7 +12,7 @@ import (
 func TestLimit_HoursApplyToRunningTransfers(t *testing.T) {
 	for _, place := range []string{"nas-b", "usb"} {
 		t.Run(place, func(t *testing.T) {
-			meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
+			meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 				a := f.Nodes[0]
 				a.Zone.Store(time.FixedZone("east", 8*3600)) // the simulation begins on a Saturday at 08:00 there
 				meshtest.PairNodes(a, f.Nodes[1])

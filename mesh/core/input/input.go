@@ -18,6 +18,12 @@ import (
 	"btrmesh/state/task"
 )
 
+// Below these values, a number without a unit is unlikely to mean bytes.
+const (
+	minBareSize = 1 << 20
+	minBareRate = 100_000
+)
+
 // Invalid returns the error for text that cannot be read. advice describes the expected form.
 func Invalid(field, text, advice string) *problem.Error {
 	return problem.Usage("cannot read %s %.80q.", field, text).Fact("%s", advice)
@@ -39,7 +45,7 @@ func Every(_, text string) (int64, error) {
 	return seconds, nil
 }
 
-// Duration parses a positive duration.
+// Duration parses a positive duration, which needs a unit.
 func Duration(field, text string) (time.Duration, error) {
 	d, err := parse.Duration(text)
 	switch {
@@ -47,6 +53,8 @@ func Duration(field, text string) (time.Duration, error) {
 		return 0, Invalid(field, text, err.Error())
 	case d == 0:
 		return 0, Invalid(field, text, "the duration must be above zero")
+	case parse.IsBare(text):
+		return 0, Invalid(field, text, fmt.Sprintf("add a unit: %[1]sd for days, %[1]sh for hours or %[1]ss for seconds", parse.Normalize(text)))
 	}
 	return d, nil
 }
@@ -68,6 +76,8 @@ func Size(field, text string) (int64, error) {
 		return 0, Invalid(field, text, err.Error())
 	case n == 0:
 		return 0, Invalid(field, text, "the size must be above zero")
+	case parse.IsBare(text) && n < minBareSize:
+		return 0, Invalid(field, text, fmt.Sprintf("add a unit: %[1]sG for gibibytes or %[1]sB for bytes", parse.Normalize(text)))
 	}
 	return n, nil
 }
@@ -88,6 +98,9 @@ func Rate(field, text string) (int64, error) {
 	n, err := parse.Rate(text)
 	if errors.Is(err, parse.ErrBitsOrBytes) {
 		return 0, fail.BadRate(field, text).Fact("%v", err)
+	}
+	if err == nil && parse.IsBare(text) && n > 0 && n < minBareRate {
+		return 0, fail.BadRate(field, text).Fact("add a unit: %[1]sK for KiB/s, as in rsync, or %[1]sM for MiB/s", parse.Normalize(text))
 	}
 	if err != nil || n < task.MinRate {
 		return 0, fail.BadRate(field, text)
@@ -134,16 +147,6 @@ func Count(field, text string) (int64, error) {
 		return 0, Invalid(field, text, "give a number, at least 1")
 	}
 	return int64(n), nil
-}
-
-// Keep parses a retention policy and returns its standard form.
-func Keep(field, text string) (string, error) {
-	keep, err := plan.ParseKeep(text)
-	if err != nil {
-		return "", Invalid(field, text, "give a number of at least 1, or any of last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3").
-			Fact("a duration such as 30d, 6mo or 1y keeps a thinned history of that length")
-	}
-	return keep.String(), nil
 }
 
 // At parses a time of day and returns the cron expression for a daily run.

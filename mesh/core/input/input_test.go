@@ -41,8 +41,7 @@ func TestParse_ReadsPrintedQuantities(t *testing.T) {
 
 func TestDoubt_WarnsOnlyAboutLikelyMistakes(t *testing.T) {
 	for line, want := range map[string]string{
-		"quota 500": "500 bytes", "min-keep 30": "30 seconds", "min-keep 6m": "6 minutes", "bwlimit 5000": "5000K",
-		"quota 500B": "", "quota 2000000000": "", "min-keep 30s": "", "min-keep 30d": "", "bwlimit off": "", "bwlimit 5K": "",
+		"min-keep 6m": "6 minutes", "for 6m": "6 minutes", "min-keep 30s": "", "min-keep 30d": "", "every 6m": "",
 	} {
 		flag, text, _ := strings.Cut(line, " ")
 		if got := Doubt(flag, text); !strings.Contains(got, want) || (got == "") != (want == "") {

@@ -2,21 +2,21 @@ package input
 
 import "btrmesh/mesh/core/plan"
 
-// HistoryInsteadOf reports whether a retention policy keeps only the newest snapshot, as yearly=1 does. It returns the
-// duration that its author may have meant.
-func HistoryInsteadOf(policy string) (duration string, keepsOne bool) {
-	keep, err := plan.ParseKeep(policy)
+// Keep parses a retention policy as plan.ParseTypedKeep does, and returns its stored form.
+func Keep(field, text string) (string, error) {
+	keep, err := plan.ParseTypedKeep(text)
 	if err != nil {
-		return "", false
+		return "", Invalid(field, text, "give a number of at least 1, or any of last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3").
+			Fact("a duration such as 30d, 6mo or 1y keeps a thinned history of that length")
 	}
-	durations := map[string]string{"last": "1w", "hourly": "1h", "daily": "1d", "weekly": "1w", "monthly": "1mo", "yearly": "1y"}
-	for _, rule := range keep.Rules() {
-		if rule.Count > 1 {
-			return "", false
-		}
-		if rule.Count == 1 {
-			duration = durations[rule.Name]
-		}
+	return keep.String(), nil
+}
+
+// KeepText returns the text that Keep reads as exactly a stored policy. It leaves rules that it cannot read as they are.
+func KeepText(stored string) string {
+	keep, err := plan.ParseKeep(stored)
+	if err != nil || keep.Last > 0 {
+		return stored
 	}
-	return duration, true
+	return keep.TypedText()
 }

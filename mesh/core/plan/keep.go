@@ -40,55 +40,76 @@ func DefaultKeep() Keep { return Keep{Last: 24, Hourly: 24, Daily: 14, Weekly: 8
 
 // ParseKeep reads a list of rules such as "last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3",
 // in any order. "24" is short for last=24. A duration such as "30d" or "1 year" stands for rules that keep
-// a thinned history of at least that length. Counts are 1 to 9999.
+// a thinned history of at least that length. Counts are up to 9999, and one must be above 0.
 func ParseKeep(text string) (Keep, error) {
-	typed, durations, err := parseRules(text)
-	return typed.expand(durations), err
+	typed, err := parseRules(text)
+	return typed.expanded(), err
 }
 
 // ParseMinimum reads the history that a full place must keep, in the syntax of ParseKeep. Its rules go by age, and a
 // duration adds no count of recent snapshots. Otherwise "30d" would cover all of a sparse history.
 func ParseMinimum(text string) (Keep, error) {
-	typed, durations, err := parseRules(text)
+	typed, err := parseRules(text)
 	if err != nil {
 		return Keep{}, err
 	}
-	minimum := typed.expand(durations)
-	minimum.Last = typed.Last
+	minimum := typed.expanded()
+	minimum.Last = typed.counts.Last
 	minimum.ByAge = true
 	return minimum, nil
 }
 
-// parseRules returns the counts as they were typed, and the indexes of the rules that were given as durations.
-func parseRules(text string) (k Keep, durations []int, _ error) {
+// typedRules is a policy as its text has it.
+type typedRules struct {
+	counts    Keep
+	durations []int // the indexes of the rules that were given as durations
+	off       []int // the indexes of the rules that were given as 0
+}
+
+// expanded returns the policy with counts in place of the durations.
+func (t typedRules) expanded() Keep {
+	keep := t.counts.expand(t.durations)
+	for _, i := range t.off {
+		*keep.rules()[i].count = 0
+	}
+	return keep
+}
+
+func parseRules(text string) (typedRules, error) {
 	rest := parse.Normalize(text)
 	if rest == "" {
-		return k, nil, errors.New("parse keep: empty; give a number or last=24,daily=7")
+		return typedRules{}, errors.New("parse keep: empty; give a number or last=24,daily=7")
 	}
-	rules := k.rules()
+	var typed typedRules
+	rules := typed.counts.rules()
 	for rest != "" {
 		m := keepRule.FindStringSubmatch(rest)
 		if m == nil {
-			return Keep{}, nil, fmt.Errorf("parse keep %.80q: give rules such as last=24,daily=7", text)
+			return typedRules{}, fmt.Errorf("parse keep %.80q: give rules such as last=24,daily=7", text)
 		}
 		rest = rest[len(m[0]):]
 		name := cmp.Or(m[1], m[4], "last")
 		i := slices.IndexFunc(rules, func(r rule) bool { return r.isNamed(name) })
 		switch n, err := parseCount(cmp.Or(m[2], m[3])); {
 		case i < 0:
-			return Keep{}, nil, fmt.Errorf("parse keep %.80q: %.20q is not one of last, hourly, daily, weekly, monthly, yearly", text, name)
+			return typedRules{}, fmt.Errorf("parse keep %.80q: %.20q is not one of last, hourly, daily, weekly, monthly, yearly", text, name)
+		case *rules[i].count != 0 || slices.Contains(typed.off, i):
+			return typedRules{}, fmt.Errorf("parse keep %.80q: %s is given twice", text, name)
+		case m[2] == "0":
+			typed.off = append(typed.off, i)
 		case err != nil:
-			return Keep{}, nil, fmt.Errorf("parse keep %.80q: %s: %w", text, name, err)
-		case *rules[i].count != 0:
-			return Keep{}, nil, fmt.Errorf("parse keep %.80q: %s is given twice", text, name)
+			return typedRules{}, fmt.Errorf("parse keep %.80q: %s: %w", text, name, err)
 		default:
 			*rules[i].count = n
 		}
 		if unit := m[4]; unit != "" && unit != rules[i].name {
-			durations = append(durations, i)
+			typed.durations = append(typed.durations, i)
 		}
 	}
-	return k, durations, nil
+	if typed.counts == (Keep{}) {
+		return typedRules{}, fmt.Errorf("parse keep %.80q: give a count above 0", text)
+	}
+	return typed, nil
 }
 
 // keepRule matches "daily=7" or "7 days" and the separator after it.

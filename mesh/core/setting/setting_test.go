@@ -45,8 +45,8 @@ func TestInputs_AcceptOrdinaryInput(t *testing.T) {
 		"keep-target 48h 4w 6 months":  {KeepTarget: "last=24,hourly=50,daily=14,weekly=8,monthly=8"},
 		"keep-target 1 year":           {KeepTarget: "last=24,hourly=24,daily=14,weekly=8,monthly=14,yearly=1"},
 		"keep-target last=2, 1 day":    {KeepTarget: "last=2,hourly=26,daily=1"},
-		"keep-target 7 daily":          {KeepTarget: "daily=7"},
-		"keep-target yearly=1":         {KeepTarget: "yearly=1"},
+		"keep-target 7 daily":          {KeepTarget: "last=24,hourly=24,daily=7"},
+		"keep-target yearly=1":         {KeepTarget: "last=24,hourly=24,daily=14,weekly=8,monthly=6,yearly=1"},
 		"keep-target last=24, daily=7": {KeepTarget: "last=24,daily=7"},
 	} {
 		name, text, _ := strings.Cut(line, " ")

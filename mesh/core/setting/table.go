@@ -41,7 +41,7 @@ var All = []Setting{{
 	check:    checkKeepSource,
 	standard: task.Settings{KeepSource: 2}, localStandard: task.Settings{KeepSourcePolicy: plan.DefaultKeep().String()},
 	Inputs: []Input{{
-		Name: "keep-source", Read: readKeepSource, Text: task.Settings.SourceRetention,
+		Name: "keep-source", Read: readKeepSource, Text: keepSourceText,
 		usage: "retention `POLICY` on the source, like --keep-target",
 		Label: "Restore points on this appliance", Help: "They take space beside the share, and restore fastest.",
 	}},
@@ -49,7 +49,7 @@ var All = []Setting{{
 	Name: KeepThere, Kind: Retention, fields: []string{"KeepTarget"},
 	check: checkKeepTarget, standard: task.Settings{KeepTarget: plan.DefaultKeep().String()},
 	Inputs: []Input{{
-		Name: "keep-target", Read: readKeepTarget, Text: func(s task.Settings) string { return s.KeepTarget },
+		Name: "keep-target", Read: readKeepTarget, Text: keepTargetText,
 		usage: "retention `POLICY` on the target: a duration (30d, 1y), a count, or counts for last, hourly, daily, weekly, monthly and yearly",
 		Label: "Restore points in each copy", Help: "Daily 14 keeps the last restore point of each of 14 days.",
 	}},

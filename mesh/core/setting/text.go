@@ -45,6 +45,10 @@ func scheduleText(s task.Settings) string {
 	return s.Schedule
 }
 
+func keepSourceText(s task.Settings) string { return input.KeepText(s.SourceRetention()) }
+
+func keepTargetText(s task.Settings) string { return input.KeepText(s.KeepTarget) }
+
 func windowText(s task.Settings) string {
 	if s.OutsideBytesPerSecond > 0 {
 		return s.Window + ",outside=" + input.SizeText(s.OutsideBytesPerSecond)

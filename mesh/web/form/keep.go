@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/mesh/core/input"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/setting"
@@ -52,7 +53,7 @@ func (g *KeepGroup) Join(inputs url.Values) string {
 		g.err = problem.Usage("give at least one number above 0.")
 		g.posted[0].Invalid = true
 	}
-	return strings.Join(rules, ",")
+	return input.KeepText(strings.Join(rules, ","))
 }
 
 // parseKeepCount takes a blank input for 0.
