@@ -23,7 +23,7 @@ import (
 //	01 ‖ 11                                 Gateways
 //	01 ‖ 12 ‖ name                          Guest
 //	01 ‖ 13 ‖ subvolume                     Share
-//	01 ‖ 14                                 Overrides
+//	01 ‖ 14                                 retired: the exceptions of schema 2
 //	02 ‖ peer                               Peer
 //	03 ‖ peer ‖ pool                        Grant; see also AllMembers
 //	04 ‖ task                               Task
@@ -41,6 +41,7 @@ import (
 //	0f                                      number of the next step of an unfinished migration, uint32
 //	10 ‖ appliance ‖ part                   a part of a Report; part is uint32 and not 0
 //	11 ‖ name                               Policy
+//	12 ‖ appliance ‖ pool                   Place
 const (
 	kindSchema    = 0x00
 	kindAppliance = 0x01
@@ -58,6 +59,7 @@ const (
 	kindMigration = 0x0f
 	kindReport    = 0x10
 	kindPolicy    = 0x11
+	kindPlace     = 0x12
 )
 
 const (

@@ -26,7 +26,7 @@ func TestStore_KillHelperProcess(t *testing.T) {
 	s := onDisk(t, dir)
 	for n := nextRun(t, s) + 1; ; n++ {
 		update(t, s, func(tx *Tx) error {
-			if err := tx.PutTask(Task{Name: "a", NextRun: n}); err != nil {
+			if err := tx.PutTask(Task{Name: "a", Progress: Progress{NextRun: n}}); err != nil {
 				return err
 			}
 			return tx.PutRun(Run{Record: task.Record{Task: "a", Number: n}, Side: Send, State: Planned})

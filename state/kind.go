@@ -34,6 +34,7 @@ var formats = map[byte]format{
 	kindIdentity:  {"key", nil, false},
 	kindReport:    {"report", func() any { return &reportPart{} }, false},
 	kindPolicy:    {"policy", func() any { return &Policy{} }, true},
+	kindPlace:     {"place", func() any { return &Place{} }, true},
 	kindMigration: {"migration", nil, false},
 }
 

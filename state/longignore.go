@@ -15,6 +15,9 @@ func packValue(v any) (any, error) {
 	case Policy:
 		err := ignore.Stow(&v.Settings.Ignore, &v.PackedIgnore)
 		return v, err
+	case Place:
+		err := ignore.Stow(&v.Settings.Values.Ignore, &v.PackedIgnore)
+		return v, err
 	}
 	return v, nil
 }
@@ -26,6 +29,8 @@ func unpackValue(v any) error {
 		return ignore.Unstow(&v.Ignore, &v.PackedIgnore)
 	case *Policy:
 		return ignore.Unstow(&v.Settings.Ignore, &v.PackedIgnore)
+	case *Place:
+		return ignore.Unstow(&v.Settings.Values.Ignore, &v.PackedIgnore)
 	}
 	return nil
 }

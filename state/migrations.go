@@ -35,7 +35,7 @@ var migrations = []migration{
 	3: {3, "remove the records of shares from tasks", stripTasks},
 	4: {3, "record the scope of grants", scopeGrants},
 	5: {3, "mark the members that predate trust", markMembersBeforeTrust},
-	6: {3, "record the exceptions from policies", recordExceptions},
+	6: {3, "remove the settings of policies from tasks", dropPolicySettings},
 	7: {3, "convert open alerts", convertAlerts},
 }
 

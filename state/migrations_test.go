@@ -137,8 +137,8 @@ func putV2(tx *Tx, value any) error {
 		return tx.PutReport(v)
 	case Policy:
 		return tx.PutPolicy(v)
-	case Overrides:
-		return tx.PutOverrides(v)
+	case overridesV2:
+		return tx.put(v, kindAppliance, overridesKeyV2[1:])
 	case Grant:
 		return tx.PutGrant(v)
 	case Replica:
@@ -256,20 +256,34 @@ func TestMigrate_DoesNotWidenAGrant(t *testing.T) {
 	}
 }
 
-func TestMigrate_RecordsExceptionsOnce(t *testing.T) {
-	policy := Policy{Name: "all", Settings: task.Settings{KeepTarget: "last=5"}}
-	edited := taskV2{Task: Task{Name: "a", Policy: "all", Settings: task.Settings{KeepTarget: "last=9", Window: "22:00-06:00"}}}
-	plain := taskV2{Task: Task{Name: "b", Policy: "all", Settings: policy.Settings}}
-	got := mustRead(t, migrated(t, policy, edited, plain), (*Tx).Overrides).ByTask
-	if want := map[string][]string{"a": {"keep there", "window"}}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	if got := mustRead(t, migrated(t, policy, edited, Overrides{}), (*Tx).Overrides).ByTask; len(got) > 0 {
-		t.Errorf("a history that 1.3.0 inherited became the exceptions %v", got)
+func TestMigrate_LeavesTasksOnlyTheirOwnSettings(t *testing.T) {
+	policy := Policy{Name: "all", Settings: task.Settings{EverySeconds: 300, KeepTarget: "last=5"}}
+	own := task.Settings{EverySeconds: 300, KeepTarget: "last=9", Window: "22:00-06:00"}
+	const differing = task.KeyKeepTarget | task.KeyWindow
+	for name, c := range map[string]struct {
+		policy                 string
+		overrides              []any
+		wantOwn, wantInherited task.Keys
+	}{
+		"before 1.3.0":      {policy: "all", wantOwn: differing},
+		"inherited history": {"all", []any{overridesV2{Version: 1}}, differing, task.KeyKeepTarget},
+		"chosen": {
+			policy: "all", overrides: []any{overridesV2{1, map[string][]string{"a": {"frequency", "keep there"}}}},
+			wantOwn: differing | task.KeyFrequency,
+		},
+		"made by hand":   {wantOwn: task.AllKeys},
+		"removed policy": {policy: "gone", wantOwn: task.AllKeys},
+	} {
+		s := migrated(t, append(c.overrides, policy, taskV2{Task: Task{Name: "a", Policy: c.policy, Settings: own}})...)
+		got := mustRead(t, s, (*Tx).Tasks)[0]
+		stored := mustRead(t, s, (*Tx).storedTasks)[0]
+		if got.Settings != own || got.OwnSettings().Keys != c.wantOwn || got.Inherited != c.wantInherited || stored.Settings != own.Only(c.wantOwn) {
+			t.Errorf("%s: got %+v, stored as %+v", name, got, stored)
+		}
 	}
 }
 
-func TestMigrate_StartsWithMoreExceptionsThanFit(t *testing.T) {
+func TestMigrate_ConvertsMoreTasksThanOneTransactionHolds(t *testing.T) {
 	s := memory(t)
 	update(t, s, func(tx *Tx) error {
 		errs := []error{tx.PutPolicy(Policy{Name: "all"})}
@@ -281,7 +295,11 @@ func TestMigrate_StartsWithMoreExceptionsThanFit(t *testing.T) {
 	if err := s.migrate(migrations, firstStep(migrations, 2)); err != nil {
 		t.Fatal(err)
 	}
-	update(t, s, func(tx *Tx) error { return tx.SetOverridden("another", []string{"limit"}) })
+	for _, got := range mustRead(t, s, (*Tx).Tasks) {
+		if got.OwnSettings() != (task.Layer{Keys: task.KeyKeepTarget, Values: task.Settings{KeepTarget: "9"}}) {
+			t.Fatalf("%s has %+v", got.Name, got.OwnSettings())
+		}
+	}
 }
 
 func TestMigrate_ConvertsOpenAlertsWithoutSecrets(t *testing.T) {

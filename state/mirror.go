@@ -9,11 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/durable"
 )
 
@@ -198,22 +196,13 @@ func (c codec) mirrored(key, value []byte) ([]byte, error) {
 	return c.encode(t.withoutProgress())
 }
 
-// withoutProgress returns t as the mirror stores it. The pools and the target can supply the rest.
+// withoutProgress returns t as the mirror stores it.
 func (t Task) withoutProgress() Task {
-	t.FreshAt, t.LastCommitted, t.Base, t.Took, t.ReplicaPath = time.Time{}, "", btrfs.UUID{}, 0, ""
-	t.Failures, t.Stalled, t.NextTry, t.Busy = 0, 0, time.Time{}, ""
-	t.RunRequested, t.FullRequested, t.CommittedAt = time.Time{}, false, time.Time{}
-	t.FullByRestore = false
-	t.FailedRun = 0
-	t.NextRun = (t.NextRun/runNumberStep + 1) * runNumberStep
+	t.Progress = Progress{NextRun: (t.NextRun/runNumberStep + 1) * runNumberStep}
 	return t
 }
 
-// withoutFindings clears the fields that runs maintain. They are mirrored, but no run waits for that.
 func (t Task) withoutFindings() Task {
-	t.Begun, t.TargetDisk = btrfs.UUID{}, btrfs.UUID{}
-	t.InodeFlags, t.FlagsChecked = 0, 0
-	t.DeltaFailed, t.FailingSince = false, time.Time{}
-	t.SkipBacklog, t.BacklogProblem = false, ""
+	t.Findings = Findings{}
 	return t
 }

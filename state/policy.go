@@ -16,7 +16,7 @@ type Policy struct {
 	Targets      []PolicyTarget `cbor:"4,keyasint,omitzero" json:"targets,omitzero"`       // empty: they are chosen
 	Copies       int64          `cbor:"5,keyasint,omitzero" json:"copies,omitzero"`        // equals the number of Targets, if there are any
 	ReplaceAfter time.Duration  `cbor:"6,keyasint,omitzero" json:"replace_after,omitzero"` // 0: only removed targets are replaced
-	Settings     task.Settings  `cbor:"7,keyasint,omitzero" json:"settings,omitzero"`      // of new tasks
+	Settings     task.Settings  `cbor:"7,keyasint,omitzero" json:"settings,omitzero"`      // of its copies; see task.Derive
 	Disabled     bool           `cbor:"8,keyasint,omitzero" json:"disabled,omitzero"`
 
 	// Recovered means that a holder reported the policy to a recovery, so the version in a vault may replace it.
@@ -40,11 +40,21 @@ func (tx *Tx) Policy(name string) (Policy, bool, error) {
 	return get[Policy](tx, keyOf(kindPolicy, []byte(name)))
 }
 
-// PutPolicy adds or replaces a policy.
-func (tx *Tx) PutPolicy(p Policy) error { return tx.put(p, kindPolicy, []byte(p.Name)) }
+// PutPolicy adds or replaces a policy. Its tasks follow its settings at once.
+func (tx *Tx) PutPolicy(p Policy) error {
+	if old, exists, err := tx.Policy(p.Name); err != nil || (exists && old.Settings != p.Settings) {
+		tx.noteTasks(func(t Task) bool { return t.Policy == p.Name })
+	}
+	return tx.put(p, kindPolicy, []byte(p.Name))
+}
 
-// DeletePolicy deletes a policy if it exists.
-func (tx *Tx) DeletePolicy(name string) error { return tx.drop(keyOf(kindPolicy, []byte(name))) }
+// DeletePolicy deletes a policy if it exists. Its remaining tasks keep their settings.
+func (tx *Tx) DeletePolicy(name string) error {
+	if err := tx.releaseTasks(name); err != nil {
+		return err
+	}
+	return tx.drop(keyOf(kindPolicy, []byte(name)))
+}
 
 // Holder returns t without the name of a btrfs pool. Copies are independent of each other if their holders differ: the
 // pools of one appliance count once, and each vault counts by itself.

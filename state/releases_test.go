@@ -43,12 +43,14 @@ var renamed = strings.NewReplacer(
 	"\nTask.OutsideBytes ", "\nTask.OutsideBytesPerSecond ",
 )
 
-// obsolete lists the fields of 999400e that nothing needs any more.
+// obsolete lists the fields that nothing needs any more.
 var obsolete = []string{
 	"Appliance.Instance", "Appliance.Boots", "Peer.Instance", // each start picks a new instance
 	"Peer.Addresses[0]", // the peer's signed description has them
 	"Task.Pending",      // the target reports its checkpoints
 	"Invite.BootID",     // never set
+
+	"Overrides.Version", "Overrides.ByTask", // see TestMigrate_LeavesTasksOnlyTheirOwnSettings
 }
 
 // ofShare matches the fields that repeated the record of a share in its tasks. The task of the fixtures sends a replica and
@@ -127,7 +129,6 @@ func compareFields(t *testing.T, s *Store, dir string, wanted func(line string) 
 		linesOf("Gateways", mustRead(t, s, (*Tx).Gateways)),
 		linesOf("Guest", mustRead(t, s, (*Tx).Guests)...),
 		linesOf("Share", mustRead(t, s, (*Tx).Shares)...),
-		linesOf("Overrides", mustRead(t, s, (*Tx).Overrides)),
 		linesOf("SpaceHistory", mustRead(t, s, (*Tx).SpaceHistories)...),
 		linesOf("Traffic", mustRead(t, s, fixtureTraffic)),
 		linesOf("Web", mustRead(t, s, (*Tx).Web)),

@@ -35,7 +35,7 @@ func (s *Store) RenameTask(from, to string) error {
 	err = s.Update(func(tx *Tx) error {
 		t, err := tx.NamedTask(from)
 		t.Name = to
-		return errors.Join(err, checkFree(tx), tx.PutTask(t), tx.DeleteTask(from), tx.moveOverrides(from, to))
+		return errors.Join(err, checkFree(tx), tx.PutTask(t), tx.DeleteTask(from))
 	})
 	if err != nil {
 		return err

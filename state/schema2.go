@@ -3,17 +3,15 @@ package state
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
-	"btrmesh/state/task"
 )
 
 // Releases eca60df to 1.3.0 all wrote schema 2. Each converted some values at every start, and could run on the store of
-// a later one. The steps in this file and in schema2_shares.go therefore decide entry by entry.
+// a later one. The steps in this file and in schema2_*.go therefore decide entry by entry.
 
 // applianceV2 has the open alerts of releases before 1.0.0.
 type applianceV2 struct {
@@ -146,64 +144,6 @@ func otherMembers(s *Store, me certs.ID) (others []certs.ID, _ error) {
 		}
 	}
 	return others, nil
-}
-
-// recordExceptions stores the Overrides that releases before 1.3.0 lack. Every value that differs from the policy's becomes
-// an exception.
-func recordExceptions(s *Store) error {
-	overrides, err := Read(s, (*Tx).Overrides)
-	if errors.As(err, new(*CorruptError)) {
-		s.log.Warn("unreadable exceptions are derived from the tasks", "err", err)
-	} else if err != nil || overrides.Version > 0 {
-		return err
-	}
-	tasks, err := readable(s, (*Tx).Tasks)
-	if err != nil {
-		return err
-	}
-	policies, err := readable(s, (*Tx).Policies)
-	if err != nil {
-		return err
-	}
-	// Half of the value stays free for later edits. A difference that is not recorded still counts as an exception.
-	room := maxValue / 2
-	for _, t := range tasks {
-		i := slices.IndexFunc(policies, func(p Policy) bool { return p.Name == t.Policy })
-		if i < 0 {
-			continue
-		}
-		names := differingSettings(t.Settings, policies[i].Settings)
-		size := len(fmt.Sprint(t.Name, names)) + 2 // at least that of the encoded entry
-		if len(names) > 0 && size <= room {
-			overrides.Set(t.Name, names)
-			room -= size
-		}
-	}
-	return s.rewrite(func(tx *Tx) error { return tx.PutOverrides(overrides) })
-}
-
-// differingSettings returns the sorted names of the settings of schema 2 that differ between a and b.
-func differingSettings(a, b task.Settings) (names []string) {
-	for name, differs := range map[string]bool{
-		"frequency":     a.EverySeconds != b.EverySeconds || a.Schedule != b.Schedule,
-		"keep here":     a.KeepSource != b.KeepSource || a.KeepSourcePolicy != b.KeepSourcePolicy,
-		"keep there":    a.KeepTarget != b.KeepTarget,
-		"limit":         a.LimitBytesPerSecond != b.LimitBytesPerSecond,
-		"window":        a.Window != b.Window || a.OutsideBytesPerSecond != b.OutsideBytesPerSecond,
-		"verify":        a.VerifyEverySeconds != b.VerifyEverySeconds,
-		"delta":         a.Delta.OrDefault() != b.Delta.OrDefault(),
-		"away":          a.AwaySeconds != b.AwaySeconds || a.AwayMode != b.AwayMode,
-		"when full":     a.WhenFull != b.WhenFull,
-		"keep at least": a.KeepAtLeast != b.KeepAtLeast,
-		"ignore":        a.Ignore != b.Ignore || a.IgnoreBindings != b.IgnoreBindings,
-		"ignore caches": a.IgnoreCaches != b.IgnoreCaches,
-	} {
-		if differs {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
 }
 
 // convertAlerts moves the open alerts out of the appliance record. They recorded neither their level nor their channels.

@@ -36,7 +36,7 @@ func newCodec() (codec, error) {
 		IndefLength:      cbor.IndefLengthForbidden,
 		MaxNestedLevels:  8,
 		MaxArrayElements: 1024,
-		MaxMapPairs:      4096,                   // Overrides has one for each task
+		MaxMapPairs:      4096,                   // overridesV2 has one for each task
 		UTF8:             cbor.UTF8DecodeInvalid, // share names need not be valid UTF-8
 	}.DecMode()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/manifest"
+	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/loss"
@@ -80,6 +81,8 @@ func (a *API) describeApplied(c manifest.Change, account loss.Account) control.F
 		return control.Fact{Name: "grant " + c.Grant.PoolName + " " + shown.Appliance, Text: new(say.Style).Terms(&shown)}
 	case c.Holder != nil:
 		return control.Fact{Name: "appliance " + a.Peers.NameOf(c.Holder.Appliance), Text: holderActions[c.Holder.Action]}
+	case c.Place != nil:
+		return control.Fact{Name: "place " + a.svc.View.Target(c.Place.Place), Text: "edit" + a.describePruning(c.Place.Edits, account)}
 	case c.Task != nil:
 		return control.Fact{Name: "task " + c.Task.Name, Text: a.describeAppliedTask(*c.Task, account)}
 	default:
@@ -123,12 +126,17 @@ func (a *API) describeAppliedPolicy(c manifest.PolicyChange, account loss.Accoun
 	}
 	text += say.Prefixed("; trust ", strings.Join(a.sortedNames(c.Accepted), ", "))
 	text += say.Prefixed("; archive ", strings.Join(c.Archived, ", "))
+	return text + a.describePruning(c.Edits, account)
+}
+
+// describePruning returns a further sentence about the snapshots that some edits delete, or "".
+func (a *API) describePruning(edits []snapshots.Edit, account loss.Account) string {
 	isEdited := map[string]bool{}
-	for _, e := range c.Edits {
+	for _, e := range edits {
 		isEdited[e.Task.Name] = true
 	}
 	if prunes := a.svc.View.History(account).PruningOf(func(task string) bool { return isEdited[task] }); prunes.MayDelete() {
-		text += ". " + say.Pruning(*prunes)
+		return ". " + say.Pruning(*prunes)
 	}
-	return text
+	return ""
 }

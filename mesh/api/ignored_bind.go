@@ -64,6 +64,9 @@ func (a *API) bindIgnoredIn(ctx context.Context, m *manifest.Manifest) error {
 	for i, p := range m.Policies {
 		tables = append(tables, table{p.Line, &m.Policies[i].Set})
 	}
+	for i, p := range m.Places {
+		tables = append(tables, table{p.Line, &m.Places[i].Set})
+	}
 	for i, e := range m.Exceptions {
 		tables = append(tables, table{e.Line, &m.Exceptions[i].Set})
 	}

@@ -104,6 +104,7 @@ func TestUpgrade_TakesEveryDifferenceForAnException(t *testing.T) {
 			return tx.ChangeTask("docs-nas-b", func(t *state.Task) {
 				t.KeepTarget = "last=24,hourly=24,daily=14,weekly=8,monthly=60"
 				t.WhenFull = ""
+				t.Follows = 0
 			})
 		})
 		a.StartFromSchema2()

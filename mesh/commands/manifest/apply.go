@@ -57,6 +57,7 @@ type Change struct {
 	Grant  *state.Grant
 	Task   *TaskChange
 	Policy *PolicyChange
+	Place  *policy.PlaceChange
 	Holder *HolderChange
 }
 
@@ -99,11 +100,12 @@ func (svc *Service) Export() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read trust: %w", err)
 	}
-	overrides, err := state.Read(svc.Store, (*state.Tx).Overrides)
+	places, err := state.Read(svc.Store, (*state.Tx).Places)
 	if err != nil {
-		return "", fmt.Errorf("read overrides: %w", err)
+		return "", fmt.Errorf("read places: %w", err)
 	}
-	return Format(Stored{Policies: policies, Tasks: u.Tasks, Overrides: overrides, Grants: grants, Members: members}, svc.Peers.NameOf)
+	places = seq.Filter(places, func(p state.Place) bool { return p.ID.Appliance == svc.Me || svc.Members.Has(p.ID.Appliance) })
+	return Format(Stored{Policies: policies, Tasks: u.Tasks, Places: places, Grants: grants, Members: members}, svc.Peers.NameOf)
 }
 
 // Apply validates a whole manifest and then makes the changes that it describes. It leaves alone the

@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/effective"
+	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
@@ -36,9 +37,8 @@ func (e *Exception) set(f field) error {
 }
 
 // exception writes nothing for a history that the copy has kept, because the copy itself restores that.
-func (d *document) exception(found policy.Deviation, nameOf func(certs.ID) string) {
-	t := found.Task
-	own := found.From(effective.Exception)
+func (d *document) exception(t state.Task, settings effective.Settings, nameOf func(certs.ID) string) {
+	own := settings.From(effective.Exception)
 	if len(own) == 0 || t.Unconfirmed {
 		return
 	}
@@ -46,14 +46,19 @@ func (d *document) exception(found policy.Deviation, nameOf func(certs.ID) strin
 	put(d, "policy", t.Policy)
 	put(d, "share", t.PoolName+":"+t.Share)
 	put(d, "to", nameOf(t.Target)+":"+t.TargetPool)
-	for _, s := range own {
-		switch in := s.Input(t.Settings); in.Form {
+	d.some(own, t.Settings)
+}
+
+// some writes the given settings, even if they are off.
+func (d *document) some(settings []setting.Setting, values task.Settings) {
+	for _, s := range settings {
+		switch in := s.Input(values); in.Form {
 		case setting.List:
-			put(d, in.Name, append([]string{}, t.Filter().Patterns.List()...))
+			put(d, in.Name, append([]string{}, values.Filter().Patterns.List()...))
 		case setting.Switch:
-			put(d, in.Name, s.IsSet(t.Settings))
+			put(d, in.Name, s.IsSet(values))
 		default:
-			put(d, in.Name, in.Text(t.Settings))
+			put(d, in.Name, in.Text(values))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -47,22 +48,31 @@ func put[T string | []string | bool | int64](d *document, key string, value T) {
 
 // Stored is the state that a document describes.
 type Stored struct {
-	Policies  []state.Policy
-	Tasks     []state.Task
-	Overrides state.Overrides
-	Grants    []state.Grant
-	Members   map[certs.ID]policy.Standing
+	Policies []state.Policy
+	Tasks    []state.Task
+	Places   []state.Place
+	Grants   []state.Grant
+	Members  map[certs.ID]policy.Standing
 }
 
 // Format returns the document for the stored state. It omits archived tasks and recovered ones that wait for trust. Of the
 // tasks that a policy maintains, it has only the exceptions.
 func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 	d := new(document)
+	places := map[state.PolicyTarget]task.Layer{}
+	for _, p := range stored.Places {
+		places[p.ID] = p.Settings
+	}
 	for _, p := range stored.Policies {
 		d.policy(p, nameOf)
-		for _, found := range policy.Deviations(p, stored.Tasks, stored.Overrides) {
-			d.exception(found, nameOf)
+		for _, t := range stored.Tasks {
+			if t.Policy == p.Name && t.Phase != task.Archived {
+				d.exception(t, effective.Of(t, p.Settings, places[t.Place()]), nameOf)
+			}
 		}
+	}
+	for _, p := range stored.Places {
+		d.place(p, nameOf)
 	}
 	members := stored.Members
 	for _, t := range stored.Tasks {

@@ -23,6 +23,7 @@ type Manifest struct {
 	Grants     []Grant
 	Tasks      []Task
 	Policies   []Policy
+	Places     []Place
 	Exceptions []Exception
 	Appliances []Appliance
 	Warnings   []string // about values that are likely mistakes
@@ -84,6 +85,9 @@ func Parse(text string) (Manifest, error) {
 		case "policy":
 			m.Policies = append(m.Policies, Policy{Line: t.line, Request: policy.Request{Set: defaults}})
 			set = m.Policies[len(m.Policies)-1].set
+		case "place":
+			m.Places = append(m.Places, Place{Line: t.line})
+			set = m.Places[len(m.Places)-1].set
 		case "exception":
 			m.Exceptions = append(m.Exceptions, Exception{Line: t.line})
 			set = m.Exceptions[len(m.Exceptions)-1].set

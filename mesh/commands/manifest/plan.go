@@ -81,6 +81,11 @@ func (p *planner) plan(ctx context.Context, m Manifest) error {
 			return err
 		}
 	}
+	for _, place := range m.Places { // they may keep a history that a policy gives up
+		if err := p.add(place.Line, func() (step, error) { return p.planPlace(ctx, place) }); err != nil {
+			return err
+		}
+	}
 	if err := p.planPolicies(ctx, p.policies, true); err != nil {
 		return err
 	}
@@ -90,20 +95,13 @@ func (p *planner) plan(ctx context.Context, m Manifest) error {
 	return p.planPolicies(ctx, p.policies, false)
 }
 
-// edits returns the new settings of existing tasks. If two steps edit a task, the later one counts.
-func (p *planner) edits() (edits []snapshots.Edit) {
-	index := map[string]int{}
+// edits returns the new settings of existing tasks.
+func (p *planner) edits() []snapshots.Edit {
+	var edits []snapshots.Edit
 	for _, s := range p.steps {
-		for _, e := range s.edits {
-			if i, isEdited := index[e.Task.Name]; isEdited {
-				edits[i] = e
-				continue
-			}
-			index[e.Task.Name] = len(edits)
-			edits = append(edits, e)
-		}
+		edits = append(edits, s.edits...)
 	}
-	return edits
+	return snapshots.MergeEdits(edits)
 }
 
 // readState reads once what all tables are compared with.

@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Change is the result of adding, editing or removing a policy.
@@ -71,32 +72,20 @@ func (svc *Service) storeNew(ctx context.Context, r *records, req Request, dry b
 	if err != nil {
 		return Change{}, err
 	}
-	revisions, err := r.planRevisions(p, p, req)
-	if err != nil {
-		return Change{}, err
-	}
 	accepted, err := svc.takeConsent(ctx, r, req, p, dry)
 	if err != nil {
 		return Change{}, err
 	}
-	change := Change{Status: Status{Policy: p}, Accepted: accepted}
-	if change.Edits, change.Loss, err = svc.account(ctx, req, revisions); err != nil {
-		return Change{}, err
-	}
-	// The policy is stored first, so that no task names one that does not exist.
 	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
 		return Change{}, fmt.Errorf("store policy: %w", err)
 	}
 	r.policies = append(r.policies, p)
-	if _, err := svc.reviseTasks(r, revisions, dry); err != nil {
-		return Change{}, err
-	}
-	return change, nil
+	return Change{Status: Status{Policy: p}, Accepted: accepted}, nil
 }
 
 // account returns the new settings of the revised tasks, and what they lose.
 func (svc *Service) account(ctx context.Context, req Request, revisions []tasks.Revision) ([]snapshots.Edit, loss.Account, error) {
-	edits := tasks.Edits(revisions)
+	edits := editsOf(revisions)
 	if req.IsAccounted {
 		return edits, loss.Account{}, nil
 	}
@@ -104,7 +93,7 @@ func (svc *Service) account(ctx context.Context, req Request, revisions []tasks.
 	return edits, account, err
 }
 
-// Edit changes a policy. Its tasks follow the changed settings, as in effective.Settings.Follow, and the tasks of
+// Edit changes a policy. Its tasks follow the changed settings, as in effective.Settings.After, and the tasks of
 // shares or targets that it no longer selects are archived.
 func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, error) {
 	r, done, err := svc.begin(ctx)
@@ -136,7 +125,8 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	if err != nil {
 		return Change{}, err
 	}
-	revisions, err := r.planRevisions(old, p, req)
+	d := draft{policies: []state.Policy{p}, exceptions: req.Exceptions}
+	revisions, err := r.plan(d)
 	if err != nil {
 		return Change{}, err
 	}
@@ -152,14 +142,9 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	if change.Edits, change.Loss, err = svc.account(ctx, req, revisions); err != nil {
 		return Change{}, err
 	}
-	if change.Archived, err = svc.reviseTasks(r, revisions, dry); err != nil {
+	if change.Archived, err = svc.commit(r, d, revisions, dry); err != nil {
 		return Change{}, err
 	}
-	// The policy is stored last, so that repeating an interrupted edit completes it.
-	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
-		return Change{}, fmt.Errorf("store policy: %w", err)
-	}
-	r.policies[r.indexOf(p.Name)] = p
 	return change, nil
 }
 
@@ -186,9 +171,9 @@ func (svc *Service) Remove(ctx context.Context, name string, keepTasks, dry bool
 		return Change{}, err
 	}
 	var revisions []tasks.Revision
-	for _, t := range r.tasksOf(p.Name) {
+	for _, t := range seq.Filter(r.tasks, func(t state.Task) bool { return t.Policy == p.Name }) {
 		revision := tasks.Revision{Task: t, Release: true}
-		if !keepTasks && !lifecycle.PhaseOf(t).InHandover() {
+		if !keepTasks && t.Phase != task.Archived && !lifecycle.PhaseOf(t).InHandover() {
 			revision.Commands = []lifecycle.Event{lifecycle.Archive}
 		}
 		revisions = append(revisions, revision)

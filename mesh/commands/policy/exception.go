@@ -24,8 +24,7 @@ func (e Exception) Matches(t state.Task) bool {
 
 // sendsTo reports whether the place of t is to, or a pool of the appliance that to names.
 func sendsTo(t state.Task, to state.PolicyTarget) bool {
-	place := state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}
-	return to == place || to == place.Holder()
+	return to == t.Place() || to == t.Place().Holder()
 }
 
 // withExceptions returns the settings of t with the exceptions that concern it.
@@ -50,23 +49,24 @@ type Deviation struct {
 	effective.Settings
 }
 
-// Deviations returns those of the tasks of p.
-func Deviations(p state.Policy, all []state.Task, overrides state.Overrides) (list []Deviation) {
-	for _, t := range all {
-		if t.Policy != p.Name || t.Phase == task.Archived || (t.Settings == p.Settings && len(overrides.ByTask[t.Name]) == 0) {
-			continue
-		}
-		settings := effective.Of(t.Settings, p.Settings, overrides.ByTask[t.Name])
-		if len(settings.From(effective.Exception, effective.History)) > 0 {
+// deviations returns those of the tasks of p.
+func (r records) deviations(p state.Policy) (list []Deviation) {
+	for _, t := range r.tasksOf(p.Name) {
+		settings := effective.Of(t, p.Settings, r.places[t.Place()])
+		if settings.Follows != task.AllKeys || settings.Place.Keys != 0 {
 			list = append(list, Deviation{t, settings})
 		}
 	}
 	return list
 }
 
-// effectiveOf returns the settings of a task of p.
-func (r records) effectiveOf(t state.Task, p state.Policy) effective.Settings {
-	return effective.Of(t.Settings, p.Settings, r.overrides.ByTask[t.Name])
+// settingsOf returns the settings of any task.
+func (r records) settingsOf(t state.Task) effective.Settings {
+	i := r.indexOf(t.Policy)
+	if i < 0 {
+		return effective.Standalone(t)
+	}
+	return effective.Of(t, r.policies[i].Settings, r.places[t.Place()])
 }
 
 // Unmatched returns the indexes of the exceptions that concern no task of a policy.

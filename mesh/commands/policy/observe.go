@@ -134,7 +134,7 @@ func (svc *Service) observeTask(t state.Task, role state.Role, inv *inventory.In
 	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
 	observed := placement.Task{
 		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,
-		Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "",
+		Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "", MayBeAway: time.Duration(t.AwaySeconds) * time.Second,
 		Confirmed: counts && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
 	}
 	if role == shares.Copy && observed.Phase == task.Disabled { // the next takeover resumes it

@@ -28,6 +28,7 @@ import (
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/stream/wire"
 )
 
@@ -79,12 +80,13 @@ func New(d Deps) *Service { return &Service{Deps: d, replaced: make(chan struct{
 
 // records is the stored state that reconciliation depends on. A dry run changes it in memory.
 type records struct {
-	policies  []state.Policy
-	tasks     []state.Task
-	peers     []state.Peer
-	overrides state.Overrides
+	policies []state.Policy
+	tasks    []state.Task
+	peers    []state.Peer
+	places   map[state.PolicyTarget]task.Layer // those with settings of their own
 
 	exceptions   map[string][]Exception  // by policy, for the tasks that are added
+	asked        *wish                   // if not nil, the added tasks that it names get its settings
 	answers      map[certs.ID]*wire.Info // if not nil, acceptGranters asks each member once; see askHolders
 	plannedPools []string                // see Request.PlannedPools
 	remeasure    bool                    // the owner is told whether the shares fit, so their sizes must be current
@@ -103,11 +105,15 @@ func readRecords(tx *state.Tx) (records, error) {
 	if err != nil {
 		return records{}, fmt.Errorf("read peers: %w", err)
 	}
-	overrides, err := tx.Overrides()
+	places, err := tx.Places()
 	if err != nil {
-		return records{}, fmt.Errorf("read overrides: %w", err)
+		return records{}, fmt.Errorf("read places: %w", err)
 	}
-	return records{policies: policies, tasks: all, peers: known, overrides: overrides}, nil
+	r := records{policies: policies, tasks: all, peers: known, places: map[state.PolicyTarget]task.Layer{}}
+	for _, p := range places {
+		r.places[p.ID] = p.Settings
+	}
+	return r, nil
 }
 
 // peer returns the record of an appliance, which may be empty apart from its ID.

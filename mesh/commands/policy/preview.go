@@ -6,18 +6,19 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/stream/wire"
 )
 
 // Preview validates many requests against one reading of the state. The cost of each does not depend on the
 // number of other policies or on their shares. A Preview is not safe for concurrent use.
 type Preview struct {
-	svc       *Service
-	policies  map[string]state.Policy
-	tasks     map[string][]state.Task // by policy
-	peers     []state.Peer            // with implied trust
-	answers   map[certs.ID]*wire.Info
-	overrides state.Overrides
+	svc      *Service
+	policies map[string]state.Policy
+	tasks    map[string][]state.Task // by policy
+	peers    []state.Peer            // with implied trust
+	answers  map[certs.ID]*wire.Info
+	places   map[state.PolicyTarget]task.Layer
 }
 
 // Preview waits for a change in progress and reads the state.
@@ -28,7 +29,7 @@ func (svc *Service) Preview(ctx context.Context) (*Preview, error) {
 	}
 	defer done()
 	p := &Preview{svc: svc, policies: map[string]state.Policy{}, tasks: map[string][]state.Task{}, answers: map[certs.ID]*wire.Info{}}
-	p.overrides = r.overrides
+	p.places = r.places
 	for _, stored := range r.policies {
 		p.policies[stored.Name] = stored
 	}
@@ -52,7 +53,7 @@ func (p *Preview) Has(name string) bool {
 // Set is a dry run of Edit if the policy exists, and else of Add. It places no copies, so the result has
 // neither Placed, Loss nor the state of the shares.
 func (p *Preview) Set(ctx context.Context, req Request) (Change, error) {
-	r := records{peers: slices.Clone(p.peers), answers: p.answers, overrides: p.overrides}
+	r := records{peers: slices.Clone(p.peers), answers: p.answers, places: p.places}
 	req.IsAccounted = true
 	stored, exists := p.policies[req.Name]
 	if !exists {

@@ -71,7 +71,7 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	w := wish{Request: req, shares: shares, policies: r.policies, tasks: r.tasks, present: placement.Reconcile(r.policies, o.World, o.tasks)}
 	w.hasPeers = len(svc.Peers.Others()) > 0
 	var result Protected
-	if w.Name == "" && w.hasSetting() && !w.protectsNothing() {
+	if w.hasSetting() && !w.protectsNothing() {
 		result, err = svc.protectWithSettings(ctx, r, w, dry)
 	} else {
 		result, err = svc.protectWithPolicy(ctx, r, w, dry)
@@ -111,11 +111,7 @@ func (svc *Service) choose(ctx context.Context, r records, w wish) (Request, err
 	if w.isForAll() && w.Exclude == nil && w.Name == "" {
 		w.rotation = w.chooseRotation(seq.Filter(r.policies, svc.RotatesLocalDisks))
 	}
-	chosen, err := w.choose()
-	if err != nil {
-		return Request{}, err
-	}
-	return w.withTakeOvers(chosen), nil
+	return w.choose()
 }
 
 // RotatesLocalDisks reports whether p is enabled and sends to a disk of this appliance that may be away.

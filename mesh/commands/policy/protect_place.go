@@ -91,20 +91,6 @@ func selectsShareOf(p state.Policy, t state.Task) bool {
 	return placement.Selects(p, placement.Share{Name: t.Share, PoolName: t.PoolName})
 }
 
-// withTakeOvers returns req with the tasks of other policies that need its settings. Its policy maintains them from then on.
-func (w wish) withTakeOvers(req Request) Request {
-	if !w.setsPlaces() {
-		return req
-	}
-	requested := state.Policy{Shares: w.patterns(), Exclude: req.Exclude}
-	req.asked = w.Set
-	req.takesOver = seq.Filter(w.tasks, func(t state.Task) bool {
-		isOthers := t.Policy != req.Name && w.isMaintained(t)
-		return isOthers && sendsToAny(t, w.Targets) && selectsShareOf(requested, t) && wouldChange(w.Set, t.Settings)
-	})
-	return req
-}
-
 // withPools returns the targets with the pools that their copies are in, if a time away needs those and each has only one.
 func withPools(req Request, all []state.Task) []state.PolicyTarget {
 	if req.Set.AwaySeconds == nil || *req.Set.AwaySeconds == 0 {

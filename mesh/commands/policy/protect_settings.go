@@ -8,7 +8,6 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/placement"
@@ -39,8 +38,11 @@ func makesCopy(t state.Task) bool {
 // names reports whether the request concerns the copy that t makes.
 func (w wish) names(t state.Task) bool {
 	isPlace := len(w.Targets) == 0 || sendsToAny(t, w.Targets)
-	return makesCopy(t) && isPlace && selectsShareOf(state.Policy{Shares: w.patterns()}, t)
+	return makesCopy(t) && isPlace && w.namesPolicy(t.Policy) && selectsShareOf(state.Policy{Shares: w.patterns()}, t)
 }
+
+// namesPolicy reports whether the request concerns the copies of a policy. With places, it concerns those of any.
+func (w wish) namesPolicy(name string) bool { return w.Name == "" || w.Name == name || len(w.Targets) > 0 }
 
 // patterns returns the patterns that select the requested shares, or nil for all.
 func (w wish) patterns() []string {
@@ -85,35 +87,50 @@ func (w wish) getsAllShares(to state.PolicyTarget) bool {
 	})
 }
 
-// namesPlacesOf reports whether the request concerns every place to which p sends, or waits to send. own has the tasks of p.
+// namesPlacesOf reports whether the request concerns every place to which p sends, now or later.
 func (w wish) namesPlacesOf(p state.Policy, own []state.Task) bool {
 	if len(w.Targets) == 0 {
 		return true
 	}
-	if len(own) == 0 {
-		return len(p.Targets) > 0 && containsAll(w.Targets, p.Targets)
-	}
 	goesElsewhere := func(t state.Task) bool { return !sendsToAny(t, w.Targets) }
-	waitsElsewhere := func(to state.PolicyTarget) bool {
-		isServed := slices.ContainsFunc(w.tasks, func(t state.Task) bool { return makesCopy(t) && sendsTo(t, to) })
-		return !isServed && !slices.Contains(w.Targets, to)
+	isOther := func(to state.PolicyTarget) bool {
+		isServed := slices.ContainsFunc(own, func(t state.Task) bool { return sendsTo(t, to) })
+		return !isServed && !w.namesPlace(to)
 	}
-	return !slices.ContainsFunc(own, goesElsewhere) && !slices.ContainsFunc(p.Targets, waitsElsewhere)
+	return len(p.Targets) > 0 && !slices.ContainsFunc(own, goesElsewhere) && !slices.ContainsFunc(p.Targets, isOther)
 }
 
-// namesSharesOf reports whether the request concerns every share that p selects, now or later.
-func (w wish) namesSharesOf(p state.Policy) bool { return w.isForAll() || w.isWholeOf(p) }
+// namesPlace reports whether the request concerns a place.
+func (w wish) namesPlace(place state.PolicyTarget) bool {
+	return len(w.Targets) == 0 || slices.Contains(w.Targets, place) || slices.Contains(w.Targets, place.Holder())
+}
 
-// editOf returns the edit that gives p the requested options, and adds no share or place.
-func (w wish) editOf(p state.Policy, own []state.Task) Request {
-	req := Request{Name: p.Name, Set: w.Set, imposes: true, Exclude: w.exclusionsOf(p)}
+// namesAllOf reports whether the request concerns every copy that p makes, now or later. own has the tasks of p.
+func (w wish) namesAllOf(p state.Policy, own []state.Task) bool {
+	return w.namesPolicy(p.Name) && w.namesPlacesOf(p, own) && (w.isForAll() || w.isWholeOf(p))
+}
+
+// scope returns how closely the request names its copies.
+func (w wish) scope() effective.Scope {
+	switch {
+	case !w.isForAll():
+		return effective.ItsShare
+	case len(w.Targets) > 0:
+		return effective.ItsPlace
+	}
+	return effective.AllCopies
+}
+
+// rulesOf returns the edit that gives p the requested options that are no settings. It adds no share or place.
+func (w wish) rulesOf(p state.Policy) Request {
+	req := Request{Name: p.Name, Exclude: w.exclusionsOf(p)}
 	if len(p.Targets) == 0 || len(w.Targets) > 0 {
 		req.ReplaceAfterSeconds = w.ReplaceAfterSeconds
 	}
 	if len(p.Targets) == 0 && w.isForAll() {
 		req.Copies = w.Copies
 	}
-	return withPresentPool(req, p, own)
+	return req
 }
 
 // exclusionsOf returns the exclusions of p together with the requested ones. An empty request ends them all.
@@ -124,100 +141,28 @@ func (w wish) exclusionsOf(p state.Policy) []string {
 	return appendNew(slices.Clone(p.Exclude), cleanPatterns(w.Exclude))
 }
 
-// branchOf returns the policy that sends the shares of p to some of the places that p names, with the requested settings.
-// Later shares then get those settings too. named has the tasks of p to those places.
-func (w wish) branchOf(p state.Policy, named []state.Task) Request {
-	req := Request{
-		Name: w.freeName(), All: len(p.Shares) == 0, Shares: p.Shares, Exclude: w.exclusionsOf(p),
-		Set: w.Set.Apply(p.Settings).FullPatch(), asked: w.Set, takesOver: named,
-	}
-	req.Targets = seq.Filter(p.Targets, func(to state.PolicyTarget) bool {
-		return slices.ContainsFunc(named, func(t state.Task) bool { return sendsTo(t, to) })
-	})
-	req.Targets = withPools(req, named)
-	return req
-}
-
-// settingsPlan lists the steps that give the requested settings to the named copies.
-type settingsPlan struct {
-	requests []Request    // each adds or edits a policy
-	singles  []state.Task // the other tasks, which are edited one by one
-}
-
-// planSettings decides where the settings of the request are stored. It leaves out the policy that is already done.
-func (w wish) planSettings(r records, done string) (settingsPlan, error) {
-	var steps settingsPlan
+// planRules returns the edits of the policies for the options of the request that are no settings. Only a policy as a whole
+// can have those. It leaves out the policy that is already done.
+func (w wish) planRules(r records, done string) (requests []Request, _ error) {
 	for _, p := range r.policies {
 		own := r.tasksOf(p.Name)
-		named := seq.Filter(own, w.names)
-		namesPlaces := w.namesPlacesOf(p, own)
-		switch {
+		isConcerned := slices.ContainsFunc(own, w.names)
+		sendsNowhereElse := isConcerned && w.isForAll() && !slices.ContainsFunc(own, func(t state.Task) bool { return !w.names(t) })
+		switch req := w.rulesOf(p); {
 		case p.Name == done:
-		case namesPlaces && w.namesSharesOf(p):
-			steps.requests = append(steps.requests, w.editOf(p, own))
-		case len(named) == 0:
-		case w.isForAll() && len(p.Targets) > 0 && !p.Disabled && w.changesCopies(p, named):
-			branch := w.branchOf(p, named)
-			steps.requests = append(steps.requests, branch)
-			w.policies = append(slices.Clone(w.policies), state.Policy{Name: branch.Name}) // its name is taken
-		default:
-			if err := w.checkSingles(p); err != nil {
-				return settingsPlan{}, err
+		case w.namesAllOf(p, own) || sendsNowhereElse:
+			requests = append(requests, req)
+		case isConcerned:
+			wanted, err := edited(p, req)
+			if err != nil {
+				return nil, err
 			}
-			steps.singles = append(steps.singles, named...)
+			if !SameRules(p, wanted) {
+				return nil, &SharedPolicyError{Policy: p, Wanted: wanted, Shares: w.shares}
+			}
 		}
 	}
-	isByHand := func(t state.Task) bool { return r.indexOf(t.Policy) < 0 && w.names(t) }
-	steps.singles = append(steps.singles, seq.Filter(r.tasks, isByHand)...)
-	return steps, nil
-}
-
-// changesCopies reports whether the request changes some tasks of p, or the exclusions that apply to them.
-func (w wish) changesCopies(p state.Policy, named []state.Task) bool {
-	differs := func(t state.Task) bool { return wouldChange(w.Set, t.Settings) }
-	return slices.ContainsFunc(named, differs) || !slices.Equal(w.exclusionsOf(p), p.Exclude)
-}
-
-// checkSingles fails if the request has an option that the single copies of p cannot have.
-func (w wish) checkSingles(p state.Policy) error {
-	wanted, err := edited(p, Request{ReplaceAfterSeconds: w.ReplaceAfterSeconds, Exclude: w.exclusionsOf(p)})
-	if err != nil {
-		return err
-	}
-	if !SameRules(p, wanted) {
-		return &SharedPolicyError{Policy: p, Wanted: wanted, Shares: w.shares}
-	}
-	return nil
-}
-
-// reviseSingle returns the revision that gives t the requested settings, and its description. A longer history of the copy
-// is shortened only if the request names its share.
-func (w wish) reviseSingle(r records, t state.Task) (tasks.Revision, snapshots.Edit, error) {
-	wanted := w.Set.Apply(t.Settings)
-	if err := setting.Check(&wanted); err != nil {
-		return tasks.Revision{}, snapshots.Edit{}, err
-	}
-	if err := setting.CheckPlace(wanted, t.TargetPool); err != nil {
-		return tasks.Revision{}, snapshots.Edit{}, err
-	}
-	before := effective.Of(t.Settings, setting.Defaults(false), nil).Adopted()
-	p, hasPolicy := w.policyOf(t)
-	if hasPolicy {
-		before = r.effectiveOf(t, p)
-	}
-	revision := tasks.Revision{Task: t}
-	if w.isForAll() {
-		revision.Takes(before.Take(wanted, w.Set))
-		revision.Extends = lifecycle.KeepsAll(wanted.KeepTarget, t.KeepTarget)
-	} else {
-		revision.Takes(before.Edited(w.Set, wanted), nil)
-	}
-	edit := tasks.Edits([]tasks.Revision{revision})[0]
-	revision.Effective = nil
-	if hasPolicy {
-		revision.Effective = new(before.Edited(w.Set, revision.Settings))
-	}
-	return revision, edit, nil
+	return requests, nil
 }
 
 // protectWithSettings adds the missing copies of a request with a setting, and edits its other copies.
@@ -240,6 +185,7 @@ func (svc *Service) protectWithSettings(ctx context.Context, r records, w wish, 
 		}
 	}
 	result.Loss = account
+	r.asked = &w
 	result.Change, err = svc.finishRequest(ctx, r, req, result.Change, dry)
 	return result, err
 }
@@ -250,7 +196,11 @@ func (svc *Service) storeSettings(ctx context.Context, r *records, w wish, dry b
 	var total tally
 	w.policies = r.policies
 	w.tasks = r.tasks
-	if missing, exists := w.missingCopies(); exists {
+	missing, exists := w.missingCopies()
+	if w.Name != "" {
+		missing = w
+	}
+	if exists || w.Name != "" {
 		req, err := svc.choose(ctx, *r, missing)
 		if err != nil {
 			return Protected{}, Request{}, err
@@ -262,31 +212,28 @@ func (svc *Service) storeSettings(ctx context.Context, r *records, w wish, dry b
 	} else if p, isPaused := w.pausedPolicy(); isPaused {
 		return Protected{}, Request{}, &DisabledError{Policy: p.Name}
 	}
-	steps, err := w.planSettings(*r, total.request.Name)
+	requests, err := w.planRules(*r, total.request.Name)
 	if err != nil {
 		return Protected{}, Request{}, err
 	}
-	for _, req := range steps.requests {
+	for _, req := range requests {
 		if err := svc.storeStep(ctx, r, req, dry, &total); err != nil {
 			return Protected{}, Request{}, err
 		}
 	}
-	var revisions []tasks.Revision
-	for _, t := range steps.singles {
-		revision, edit, err := w.reviseSingle(*r, t)
-		if err != nil {
-			return Protected{}, Request{}, err
-		}
-		p, _ := w.policyOf(t)
-		total.addSingle(p, edit, len(revision.Changed) > 0)
-		if len(revision.Changed) > 0 {
-			revisions = append(revisions, revision)
-		}
-	}
-	if total.steps == 0 {
+	if total.steps == 0 && !slices.ContainsFunc(r.tasks, w.names) {
 		return Protected{}, Request{}, problem.Usage("no copy matches, so nothing was changed.").Hint("btrmesh task list")
 	}
-	if _, err := svc.reviseTasks(r, revisions, dry); err != nil {
+	d, err := w.draft(*r)
+	if err != nil {
+		return Protected{}, Request{}, err
+	}
+	revisions, err := r.plan(d)
+	if err != nil {
+		return Protected{}, Request{}, err
+	}
+	total.addSettings(*r, d, revisions)
+	if _, err := svc.commit(r, d, revisions, dry); err != nil {
 		return Protected{}, Request{}, err
 	}
 	return total.Protected, total.request, nil
@@ -341,15 +288,27 @@ func (t *tally) addPolicy(req Request, change Change, isNew bool) {
 	t.Edits = append(t.Edits, change.Edits...)
 }
 
-// addSingle includes the edit of one task. p is its policy, or zero.
-func (t *tally) addSingle(p state.Policy, edit snapshots.Edit, changes bool) {
-	if t.steps == 0 {
-		t.Policy = p
-		t.Unchanged = true
-		t.OfCopies = true
+// addSettings includes the change of settings. r is as before it.
+func (t *tally) addSettings(r records, d draft, revisions []tasks.Revision) {
+	for _, p := range d.policies {
+		isUnchanged := p.Settings == r.policies[r.indexOf(p.Name)].Settings
+		if p.Name == t.request.Name {
+			t.Policy = p
+			t.request.Set = d.asked.Set
+			t.Unchanged = t.Unchanged && isUnchanged
+			continue
+		}
+		t.addPolicy(Request{Name: p.Name, Set: d.asked.Set}, Change{Status: Status{Policy: p}, Unchanged: isUnchanged}, false)
 	}
-	t.steps++
-	t.OfCopies = t.OfCopies || changes
-	t.Unchanged = t.Unchanged && !changes
-	t.Edits = append(t.Edits, edit)
+	isOfPolicy := func(name string) bool {
+		return slices.ContainsFunc(d.policies, func(p state.Policy) bool { return p.Name == name })
+	}
+	if named := seq.Filter(r.tasks, d.asked.names); t.steps == 0 {
+		t.Policy, _ = d.asked.policyOf(named[0])
+		t.Unchanged = true
+	}
+	changesOthers := slices.ContainsFunc(revisions, func(r tasks.Revision) bool { return r.Changed != 0 && !isOfPolicy(r.Task.Policy) })
+	t.OfCopies = t.OfCopies || changesOthers || (len(d.policies) == 0 && !t.Created && (t.Unchanged || len(d.places) > 0))
+	t.Unchanged = t.Unchanged && len(d.places) == 0 && !slices.ContainsFunc(revisions, func(r tasks.Revision) bool { return r.Changed != 0 })
+	t.Edits = snapshots.MergeEdits(append(t.Edits, editsOf(revisions)...))
 }

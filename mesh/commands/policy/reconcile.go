@@ -108,14 +108,14 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 	switch c.Action {
 	case placement.Add:
 		share := o.shares[c.Task.Share]
-		settings, err := r.settingsFor(c, share)
+		settings, err := r.settingsFor(c, o)
 		if err != nil {
 			return err
 		}
 		return svc.Tasks.Place(ctx, batch, tasks.Placement{
 			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
-			Settings: settings.Settings, Overridden: settings.Overridden,
-			Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
+			Settings: settings,
+			Policy:   c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})
 	case placement.Archive:
 		_, err := svc.Tasks.Archive(ctx, c.Task.Name, false)
@@ -129,20 +129,29 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 }
 
 // settingsFor returns the settings of the task that c adds.
-func (r records) settingsFor(c placement.Change, share localShare) (effective.Settings, error) {
+func (r records) settingsFor(c placement.Change, o *observation) (effective.Settings, error) {
 	var p state.Policy // a drain also replaces the tasks that no policy maintains
 	if i := r.indexOf(c.Task.Policy); i >= 0 {
 		p = r.policies[i]
 	}
-	added := state.Task{Share: share.Name, PoolName: share.pool.Name, Target: c.Task.Target, TargetPool: c.Task.TargetPool}
-	i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like })
-	if i < 0 {
-		return withExceptions(added, effective.Of(p.Settings, p.Settings, nil), r.exceptions[p.Name])
+	share := o.shares[c.Task.Share]
+	added := state.Task{Policy: p.Name, Share: share.Name, PoolName: share.pool.Name, Target: c.Task.Target, TargetPool: c.Task.TargetPool}
+	fresh := effective.New(p.Settings, r.places[added.Place()])
+	if i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like }); i >= 0 {
+		drained := r.settingsOf(r.tasks[i]).Under(fresh.Policy, fresh.Place)
+		return drained.Choose(task.KeyAway, task.Settings{}), nil // that applied to the drained disk
 	}
-	settings := r.effectiveOf(r.tasks[i], p)
-	settings.AwaySeconds = 0 // it applied to the drained disk
-	settings.AwayMode = ""
-	return settings, nil
+	isAround := func(t state.Task) bool { // the parts of a share make one copy
+		return t.ShareUUID == c.Task.Set && t.Policy == p.Name && t.Place() == added.Place() && t.Phase != task.Archived
+	}
+	if i := slices.IndexFunc(r.tasks, isAround); i >= 0 {
+		fresh = r.settingsOf(r.tasks[i])
+	}
+	if r.asked != nil && r.asked.names(added) {
+		outcome, err := fresh.After(effective.Edit{Policy: fresh.Policy, Place: fresh.Place, Patch: r.asked.Set, Scope: r.asked.scope()})
+		return outcome.Settings, err
+	}
+	return withExceptions(added, fresh, r.exceptions[p.Name])
 }
 
 func noteFailure(goals []placement.Goal, c placement.Change, err error) {

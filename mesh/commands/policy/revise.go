@@ -2,10 +2,13 @@ package policy
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/effective"
@@ -20,38 +23,125 @@ func (r records) tasksOf(policy string) []state.Task {
 	return seq.Filter(r.tasks, func(t state.Task) bool { return t.Policy == policy && t.Phase != task.Archived })
 }
 
-// planRevisions returns what a request does to existing tasks, if it turns the policy old into p. It omits those that stay as they are.
-func (r records) planRevisions(old, p state.Policy, req Request) (revisions []tasks.Revision, _ error) {
-	for _, t := range r.tasksOf(p.Name) {
-		revision := tasks.Revision{Task: t, Commands: commandsFor(t, old, p)}
-		if slices.Contains(revision.Commands, lifecycle.Archive) {
-			revisions = append(revisions, revision)
-			continue
-		}
-		before := r.effectiveOf(t, old)
-		followed, kept := before.Follow(p.Settings)
-		if req.imposes {
-			followed, _ = followed.Take(p.Settings, req.Set) // Unmet names the tasks that keep their history
-		}
-		after, err := withExceptions(t, followed, req.Exceptions)
+// draft is a change of policies and places that is not stored yet.
+type draft struct {
+	policies   []state.Policy                    // that exist, as they will be
+	places     map[state.PolicyTarget]task.Layer // that change
+	exceptions []Exception
+	asked      *wish // nil unless a request names copies
+}
+
+// plan returns what d does to existing tasks. It omits those that neither change nor keep a setting against it.
+func (r records) plan(d draft) (revisions []tasks.Revision, _ error) {
+	for _, t := range r.tasks {
+		revision, err := r.planTask(d, t)
 		if err != nil {
 			return nil, err
 		}
-		revision.Takes(after, kept)
-		changesExceptions := len(after.From(effective.Exception)) != len(before.From(effective.Exception))
-		if len(revision.Commands)+len(revision.Changed)+len(revision.Kept) > 0 || changesExceptions || after.Policy != before.Policy {
-			revision.Extends = lifecycle.KeepsAll(p.Settings.KeepTarget, old.Settings.KeepTarget) && after.KeepTarget == followed.KeepTarget
+		if !revision.ChangesNothing() || (revision.Outcome != nil && len(revision.Outcome.Kept) > 0) {
 			revisions = append(revisions, revision)
 		}
-	}
-	for _, t := range req.takesOver {
-		revision, err := r.takeOver(t, p, req.asked)
-		if err != nil {
-			return nil, err
-		}
-		revisions = append(revisions, revision)
 	}
 	return revisions, nil
+}
+
+func (r records) planTask(d draft, t state.Task) (tasks.Revision, error) {
+	revision := tasks.Revision{Task: t}
+	own := slices.IndexFunc(d.policies, func(p state.Policy) bool { return p.Name == t.Policy })
+	place, isInPlace := d.places[t.Place()]
+	isNamed := d.asked != nil && d.asked.names(t)
+	if own < 0 && !isInPlace && !isNamed {
+		return revision, nil
+	}
+	before := r.settingsOf(t)
+	edit := effective.Edit{Policy: before.Policy, Place: before.Place}
+	if isInPlace && r.indexOf(t.Policy) >= 0 {
+		edit.Place = place
+	}
+	if own >= 0 {
+		edit.Policy = d.policies[own].Settings
+		revision.Commands = commandsFor(t, r.policies[r.indexOf(t.Policy)], d.policies[own])
+	}
+	if d.asked != nil {
+		edit.Scope = d.asked.scope()
+	}
+	if isNamed {
+		edit.Patch = d.asked.Set
+	}
+	outcome, err := before.After(edit)
+	if err != nil {
+		return tasks.Revision{}, err
+	}
+	if isEnded(revision) { // no preview shows what its copy would lose
+		revision.Takes(effective.Outcome{Settings: outcome.Continuing(t)})
+		return revision, nil
+	}
+	if outcome.Settings, err = withExceptions(t, outcome.Settings, d.exceptions); err != nil {
+		return tasks.Revision{}, err
+	}
+	outcome.Kept = seq.Filter(outcome.Kept, func(s setting.Setting) bool { return !s.Equal(outcome.Settings.Settings, outcome.Wanted) })
+	revision.Takes(outcome)
+	return revision, setting.CheckPlace(revision.Settings, t.TargetPool)
+}
+
+// isEnded reports whether the task of a revision is archived afterwards.
+func isEnded(r tasks.Revision) bool {
+	return r.Task.Phase == task.Archived || slices.Contains(r.Commands, lifecycle.Archive)
+}
+
+// editsOf returns the new settings of the tasks that continue.
+func editsOf(revisions []tasks.Revision) []snapshots.Edit {
+	return tasks.Edits(slices.DeleteFunc(slices.Clone(revisions), isEnded))
+}
+
+// commit makes the changes of d in r and, unless dry is set, in the store. It returns the tasks that it archived.
+// The policies and places come last, so that repeating an interrupted edit completes it.
+func (svc *Service) commit(r *records, d draft, revisions []tasks.Revision, dry bool) ([]string, error) {
+	var before, after []tasks.Revision
+	for _, revision := range revisions {
+		first, second := revision.Split()
+		if dry {
+			first = revision
+		} else if !second.ChangesNothing() {
+			after = append(after, second)
+		}
+		before = append(before, first)
+	}
+	archived, err := svc.reviseTasks(r, before, dry)
+	if err != nil {
+		return nil, err
+	}
+	if err := svc.Store.Change(dry, d.store); err != nil {
+		return nil, err
+	}
+	if !dry {
+		defer svc.WakeUp()
+	}
+	for _, p := range d.policies {
+		r.policies[r.indexOf(p.Name)] = p
+	}
+	if len(d.places) > 0 {
+		r.places = maps.Clone(r.places)
+		maps.Copy(r.places, d.places)
+	}
+	if _, err := svc.reviseTasks(r, after, dry); err != nil {
+		return nil, err
+	}
+	return archived, nil
+}
+
+func (d draft) store(tx *state.Tx) error {
+	for _, p := range d.policies {
+		if err := tx.PutPolicy(p); err != nil {
+			return fmt.Errorf("store policy %s: %w", p.Name, err)
+		}
+	}
+	for place, settings := range d.places {
+		if err := tx.SetPlaceSettings(place, settings); err != nil {
+			return fmt.Errorf("store the settings of %s: %w", place.Pool, err)
+		}
+	}
+	return nil
 }
 
 // commandsFor returns how the edit of a policy switches one of its tasks.
@@ -76,22 +166,6 @@ func sendsToAny(t state.Task, places []state.PolicyTarget) bool {
 	return slices.ContainsFunc(places, func(to state.PolicyTarget) bool { return sendsTo(t, to) })
 }
 
-// takeOver returns the revision that moves a task of another policy to p. Only the settings in asked change, as in an edit.
-func (r records) takeOver(t state.Task, p state.Policy, asked task.Patch) (tasks.Revision, error) {
-	former, err := r.find(t.Policy)
-	if err != nil {
-		return tasks.Revision{}, err
-	}
-	wanted := asked.Apply(former.Settings)
-	if err := setting.Check(&wanted); err != nil {
-		return tasks.Revision{}, err
-	}
-	followed, kept := r.effectiveOf(t, former).Follow(wanted)
-	revision := tasks.Revision{Task: t, Joins: p.Name, Extends: lifecycle.KeepsAll(wanted.KeepTarget, former.Settings.KeepTarget)}
-	revision.Takes(followed.Under(p.Settings), kept)
-	return revision, nil
-}
-
 // reviseTasks applies revisions, in the store and in r, and returns the tasks that it archived.
 // Each set changes as a whole. One transaction could not hold all the tasks of a large policy.
 func (svc *Service) reviseTasks(r *records, revisions []tasks.Revision, dry bool) ([]string, error) {
@@ -99,9 +173,6 @@ func (svc *Service) reviseTasks(r *records, revisions []tasks.Revision, dry bool
 	for _, revision := range revisions {
 		set := cmp.Or(revision.Task.Set, revision.Task.ShareUUID)
 		sets[set] = append(sets[set], revision)
-		if revision.Effective != nil {
-			r.overrides.Set(revision.Task.Name, revision.Effective.Overridden)
-		}
 	}
 	defer svc.Store.FlushMirror()
 	revised := map[string]state.Task{}
@@ -121,7 +192,7 @@ func (svc *Service) reviseTasks(r *records, revisions []tasks.Revision, dry bool
 			continue
 		}
 		r.tasks[i] = t
-		if t.Phase == task.Archived {
+		if t.Phase == task.Archived && old.Phase != task.Archived {
 			archived = append(archived, t.Name)
 		}
 	}

@@ -46,7 +46,7 @@ func (svc *Service) List(ctx context.Context) ([]Status, error) {
 
 func (svc *Service) status(r records, p state.Policy, result placement.Result) Status {
 	status := Status{
-		Policy: p, Holders: svc.holdersOf(r, p), Deviations: Deviations(p, r.tasks, r.overrides),
+		Policy: p, Holders: svc.holdersOf(r, p), Deviations: r.deviations(p),
 		Goals:   seq.Filter(result.Goals, func(g placement.Goal) bool { return g.Policy == p.Name }),
 		Skipped: seq.Filter(result.Skipped, func(s placement.Skipped) bool { return s.Policy == p.Name }),
 	}

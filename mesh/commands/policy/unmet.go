@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -39,11 +38,11 @@ func (svc *Service) finishRequest(ctx context.Context, r records, req Request, c
 		isNamed[e.Task.Name] = len(e.Kept) > 0
 	}
 	for _, t := range r.tasksOf(change.Name) {
-		if !isNamed[t.Name] && wouldChange(cmp.Or(req.asked, req.Set), t.Settings) {
+		if !isNamed[t.Name] && wouldChange(req.Set, t.Settings) {
 			change.Unmet.OwnTasks = append(change.Unmet.OwnTasks, t.Name)
 		}
 	}
-	change.Unmet.OtherTasks = r.tasksThatDiffer(change.Status, cmp.Or(req.asked, req.Set))
+	change.Unmet.OtherTasks = r.tasksThatDiffer(change.Status, req.Set)
 	if len(req.Exclude) > 0 {
 		o := svc.observe(ctx, r)
 		all := slices.Concat(o.Shares, o.ReadOnly)

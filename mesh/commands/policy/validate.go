@@ -49,10 +49,6 @@ type Request struct {
 	PlannedPools []string // for a dry run of Protect: the pools of the vaults that would be created first
 
 	Initial *task.Settings // for Protect: the settings of a new policy that Set omits; nil for the defaults
-
-	imposes   bool         // Set also applies to the tasks that deviate from a value which the policy already has
-	takesOver []state.Task // of other policies; see withTakeOvers
-	asked     task.Patch   // the settings that change in those
 }
 
 // newPolicy returns the policy that a request adds.

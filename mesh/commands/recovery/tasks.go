@@ -67,7 +67,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 	for _, at := range own {
 		if id := at.Copy.ID; !slices.Contains(s.surplus, at) {
 			add(at.Task, at, state.Task{
-				Target: id.Holder, TargetPool: at.Copy.PoolName, TargetDisk: id.Pool, ReplicaName: string(id.Key), Set: at.Set,
+				Target: id.Holder, TargetPool: at.Copy.PoolName, Findings: state.Findings{TargetDisk: id.Pool}, ReplicaName: string(id.Key), Set: at.Set,
 			})
 		}
 	}
@@ -182,9 +182,12 @@ func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 					return err
 				}
 			}
-			if err := tx.PutPolicy(p); err != nil {
+			if err := tasks.StoreRecoveredPolicy(tx, p); err != nil {
 				return fmt.Errorf("store policy %s: %w", p.Name, err)
 			}
+		}
+		if err := restorePlaceSettings(tx, shares); err != nil {
+			return fmt.Errorf("store the settings of places: %w", err)
 		}
 		for _, s := range shares {
 			for _, planned := range s.tasks {
@@ -198,6 +201,27 @@ func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 		}
 		return svc.rememberPlaces(tx, shares)
 	})
+}
+
+// restorePlaceSettings gives places the settings that the recovered tasks had from them.
+func restorePlaceSettings(tx *state.Tx, shares []*lostShare) error {
+	places := map[state.PolicyTarget]task.Layer{}
+	for _, s := range shares {
+		for _, planned := range s.tasks {
+			if !planned.Recovering || planned.shelf == nil {
+				continue
+			}
+			keys := planned.shelf.Task.OfPlace & task.AllKeys
+			known := places[planned.Place()]
+			places[planned.Place()] = known.Values.With(keys, planned.Settings).Layer(known.Keys | keys)
+		}
+	}
+	for place, settings := range places {
+		if err := tasks.AdoptPlaceSettings(tx, place, settings); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // RecoverTasks recovers only the tasks and policies of the shares that are here already, as after a failback.

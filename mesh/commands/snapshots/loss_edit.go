@@ -26,6 +26,22 @@ type Edit struct {
 	Wanted task.Settings
 }
 
+// MergeEdits returns one edit for each task, from its settings before the first edit to those after the last.
+func MergeEdits(edits []Edit) (merged []Edit) {
+	index := map[string]int{}
+	for _, e := range edits {
+		i, isEdited := index[e.Task.Name]
+		if !isEdited {
+			index[e.Task.Name] = len(merged)
+			merged = append(merged, e)
+			continue
+		}
+		e.Task = merged[i].Task
+		merged[i] = e
+	}
+	return merged
+}
+
 func (e Edit) changesRetention() bool {
 	return e.After.KeepTarget != e.Task.KeepTarget || e.After.SourceRetention() != e.Task.SourceRetention()
 }

@@ -310,7 +310,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
 		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin,
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
-		ReceivedFrom: of.From, RelaysParts: !of.From.IsZero(), Enabled: true, Created: svc.Now(), NextRun: 1, LocalDays: true,
+		ReceivedFrom: of.From, RelaysParts: !of.From.IsZero(), Enabled: true, Created: svc.Now(), Progress: state.Progress{NextRun: 1}, LocalDays: true,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req, of); err != nil {
 		return nt, err

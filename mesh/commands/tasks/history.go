@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // orphanedKey returns the key of a replica that the share has in the target pool under an earlier name, and that no task
@@ -74,10 +74,8 @@ func (nt *newTask) shortenedKeep() string {
 	return nt.foundKeep
 }
 
-// impose gives t the settings of the policy or relay that maintains it, without shortening the histories that t has.
-func impose(t *state.Task, settings task.Settings) {
-	had := t.Settings
-	t.Settings = settings
-	lifecycle.Propose(t, lifecycle.KeepBoth(settings.KeepTarget, had.KeepTarget))
-	t.Settings = lifecycle.KeepBothOnSource(t.Settings, had)
+// impose gives t the settings of the policy or relay that maintains it, without shortening the histories that it had earlier.
+func impose(t *state.Task, settings effective.Settings, earlier state.Task) {
+	settings.Continuing(earlier).AssignTo(t)
+	lifecycle.Propose(t, t.KeepTarget)
 }

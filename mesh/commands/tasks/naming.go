@@ -82,6 +82,8 @@ func (nt *newTask) takeOver(old state.Task, now time.Time) {
 	t.Settings = withDefaults(nt.given, old.Settings)
 	t.SettledKeep = old.SettledKeep
 	t.Policy = old.Policy
+	t.Follows = old.Follows &^ t.Differences(old.Settings)
+	t.Inherited = old.Inherited &^ t.Differences(old.Settings)
 	t.LocalDays = old.LocalDays
 	t.RunRequested = now // do not wait for the old task's schedule
 }

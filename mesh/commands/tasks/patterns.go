@@ -8,7 +8,7 @@ import (
 	"btrmesh/state"
 )
 
-// FollowPatterns gives the bound ignore patterns of all policies and tasks the present paths of their shares. Runs go by the
+// FollowPatterns gives the bound ignore patterns of all policies, places and tasks the present paths of their shares. Runs go by the
 // bindings and do not need this, but forms and export have only the paths. A later call completes a failed one.
 func (svc *Service) FollowPatterns(ctx context.Context) error {
 	paths, err := ignored.ReadPaths(ctx, svc.Store, svc.Pools)
@@ -29,8 +29,11 @@ func (svc *Service) FollowPatterns(ctx context.Context) error {
 			return fmt.Errorf("update the patterns of policy %s: %w", p.Name, err)
 		}
 	}
+	if err := svc.Store.Update(func(tx *state.Tx) error { return followInPlaces(tx, paths) }); err != nil {
+		return fmt.Errorf("update the patterns of places: %w", err)
+	}
 	for _, t := range all { // one transaction cannot hold hundreds of long lists
-		if t.IgnoreBindings == "" {
+		if t.OwnSettings().Values.IgnoreBindings == "" {
 			continue
 		}
 		if err := svc.Store.Update(func(tx *state.Tx) error { return followInTask(tx, t.Name, paths) }); err != nil {
@@ -52,6 +55,27 @@ func followInPolicy(tx *state.Tx, name string, paths *ignored.Paths) error {
 	p.Settings = moved
 	tx.DeferMirror()
 	return tx.PutPolicy(p)
+}
+
+func followInPlaces(tx *state.Tx, paths *ignored.Paths) error {
+	places, err := tx.Places()
+	if err != nil {
+		return err
+	}
+	tx.DeferMirror()
+	for _, p := range places {
+		moved, err := paths.Update(p.Settings.Values)
+		if err != nil {
+			return err
+		}
+		if moved == p.Settings.Values {
+			continue
+		}
+		if err := tx.SetPlaceSettings(p.ID, moved.Layer(p.Settings.Keys)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func followInTask(tx *state.Tx, name string, paths *ignored.Paths) error {

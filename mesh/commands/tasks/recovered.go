@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // StoreRecovered stores a task that a recovery has planned, without starting it. former has the ID, Elsewhere,
@@ -41,16 +42,25 @@ func StoreRecovered(tx *state.Tx, t *state.Task, former state.Share) error {
 }
 
 // StartRecovered ends the recovery of a task, and enables it if it was enabled. An unconfirmed task waits for the
-// owner's trust instead. full means that it has no parent for its first run.
+// owner's trust instead. full means that it has no parent for its first run. The task keeps its settings, and follows its
+// policy and place wherever they agree.
 func (svc *Service) StartRecovered(tx *state.Tx, name string, wasEnabled, full bool) error {
 	recovered, err := tx.NamedTask(name)
 	if err != nil {
 		return err
 	}
-	if err := changeOverrides(tx, recovered, effective.Settings.Adopted); err != nil {
+	_, hasPolicy, err := tx.Policy(recovered.Policy)
+	if err != nil {
+		return err
+	}
+	settings, err := effective.Read(tx, recovered)
+	if err != nil {
 		return err
 	}
 	return tx.ChangeTask(name, func(t *state.Task) {
+		if hasPolicy {
+			settings.Choose(task.AllKeys, t.Settings).AssignTo(t)
+		}
 		t.Recovering = false
 		t.FullRequested = full
 		t.FullByRestore = full
@@ -59,6 +69,26 @@ func (svc *Service) StartRecovered(tx *state.Tx, name string, wasEnabled, full b
 			lifecycle.Record(t, lifecycle.Enable, svc.Now())
 		}
 	})
+}
+
+// StoreRecoveredPolicy adds a policy, or replaces an earlier version of it. No existing copy gets other settings.
+func StoreRecoveredPolicy(tx *state.Tx, p state.Policy) error {
+	all, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	if err := tx.PutPolicy(p); err != nil {
+		return err
+	}
+	for _, t := range all {
+		if t.Policy != p.Name {
+			continue
+		}
+		if err := putUnchanged(tx, t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // RequestFull makes the next run of a task send all of a restored share.

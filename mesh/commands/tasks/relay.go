@@ -15,7 +15,7 @@ import (
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
-	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
@@ -127,7 +127,7 @@ func (svc *Service) switchFollower(relayName, name string, command lifecycle.Eve
 			}
 		}
 		t.RelayedWith = relay.Received()
-		impose(&t, relay.Settings)
+		impose(&t, effective.Standalone(relay), t)
 		return svc.reviseAndStore(tx, t, Revision{Commands: []lifecycle.Event{command}})
 	})
 }
@@ -150,7 +150,7 @@ func followersOf(tx *state.Tx, t state.Task) ([]state.Task, error) {
 
 // revisionBetween returns the revision that repeats the owner's change of a relay.
 func revisionBetween(old, changed state.Task) Revision {
-	r := Revision{Changed: setting.Changed(old.Settings, changed.Settings), Settings: changed.Settings}
+	r := Revision{Changed: old.Differences(changed.Settings), Settings: changed.Settings}
 	switch {
 	case changed.Phase == task.Archived:
 		r.Commands = []lifecycle.Event{lifecycle.Archive}
@@ -185,7 +185,7 @@ func (svc *Service) editsWithFollowers(t state.Task, settings task.Settings) ([]
 	}
 	var revisions []Revision
 	for _, edited := range append([]state.Task{t}, all...) {
-		revisions = append(revisions, Revision{Task: edited, Changed: setting.Changed(t.Settings, settings), Settings: settings})
+		revisions = append(revisions, Revision{Task: edited, Changed: t.Differences(settings), Settings: settings})
 	}
 	return Edits(revisions), nil
 }

@@ -42,10 +42,17 @@ func (svc *Service) Retarget(changes []Retargeting, successor certs.ID) error {
 					return err
 				}
 			}
+			ofPlace, err := tx.PlaceSettings(t.Place())
+			if err != nil {
+				return err
+			}
 			t.Target = successor
 			t.TargetPool = change.Pool
+			if err := AdoptPlaceSettings(tx, t.Place(), ofPlace); err != nil {
+				return err
+			}
 			forgetFailures(&t)
-			if err := tx.PutTask(t); err != nil {
+			if err := putUnchanged(tx, t); err != nil {
 				return err
 			}
 		}

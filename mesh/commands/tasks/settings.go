@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"slices"
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/effective"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -55,6 +57,35 @@ func validated(s task.Settings, localOnly bool) (task.Settings, error) {
 		return task.Settings{}, err
 	}
 	return s, nil
+}
+
+// putUnchanged stores a task whose policy or place has been replaced. The settings that would change become its own.
+func putUnchanged(tx *state.Tx, t state.Task) error {
+	settings, err := effective.Read(tx, t)
+	if err != nil {
+		return err
+	}
+	t.Follows &^= t.Differences(settings.Base())
+	return tx.PutTask(t)
+}
+
+// AdoptPlaceSettings gives settings to a place, unless it has some already or a task that would follow them.
+func AdoptPlaceSettings(tx *state.Tx, place state.PolicyTarget, settings task.Layer) error {
+	if settings.Keys == 0 {
+		return nil
+	}
+	own, err := tx.PlaceSettings(place)
+	if err != nil || own.Keys != 0 {
+		return err
+	}
+	all, err := tx.Tasks()
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(all, func(t state.Task) bool { return t.Place() == place && t.Follows.Has(settings.Keys) }) {
+		return nil
+	}
+	return tx.SetPlaceSettings(place, settings)
 }
 
 // ParsePatch decodes a JSON merge patch for the settings of a task.

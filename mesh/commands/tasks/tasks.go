@@ -209,10 +209,12 @@ func (svc *Service) StoreEdit(t state.Task, patch task.Patch, dry bool) (Edited,
 		if err != nil {
 			return false, err
 		}
-		if err := changeOverrides(tx, *t, func(e effective.Settings) effective.Settings { return e.Edited(patch, wanted) }); err != nil {
+		settings, err := effective.Read(tx, *t)
+		if err != nil {
 			return false, err
 		}
 		svc.setSettings(t, wanted)
+		settings.Choose(patch.Keys()|wanted.Differences(old), wanted).AssignTo(t)
 		return len(setting.Changed(old, t.Settings)) == 0, nil
 	})
 	if err != nil {

@@ -68,7 +68,7 @@ type SettingsChange struct {
 	Hint string   `json:"hint,omitempty"` // the command that makes them follow it
 }
 
-// Exception has the settings of one copy that do not come from its policy.
+// Exception has the settings of one copy that do not come from its policy. For those of a whole place, it has no Share, Pool or Task.
 type Exception struct {
 	Share    string          `json:"share"`
 	Pool     string          `json:"pool"`
@@ -81,11 +81,12 @@ type Exception struct {
 type SettingOrigin struct {
 	Name   string `json:"name"`
 	Value  string `json:"value"`
-	Origin string `json:"origin"` // OriginException or OriginHistory
+	Origin string `json:"origin"` // OriginException, OriginHistory or OriginPlace
 }
 
 // The origins of a setting that does not come from a policy.
 const (
 	OriginException = "exception" // the owner chose it for this copy
+	OriginPlace     = "place"     // the owner chose it for all copies there
 	OriginHistory   = "history"   // the copy was found with a longer retention, and has kept it
 )

@@ -107,7 +107,7 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		Here: "nas-a", There: "nas-b",
 		Task: state.Task{
 			Name: "photos-nas-b", Share: "photos", PoolName: "tank", TargetPool: "backup",
-			LastCommitted: "20260101T000000Z",
+			Progress: state.Progress{LastCommitted: "20260101T000000Z"},
 		},
 	}
 	refusal := func(code wire.RefusalCode, args ...string) error {

@@ -3,7 +3,6 @@
 package setting
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
@@ -37,13 +36,13 @@ const (
 // Setting is one thing that the owner can change. It may span several fields of task.Settings.
 type Setting struct {
 	Name   string // in summaries and lists of changes
+	Key    task.Keys
 	Kind   Kind
 	Local  bool    // it also applies to a task without a target
 	Inputs []Input // alternative ways to give it
 
-	fields []string                                   // of task.Settings
-	check  func(*task.Settings) error                 // validates and normalises
-	show   func(task.Settings, quantity.Units) string // nil: Exact
+	check func(*task.Settings) error                 // validates and normalises
+	show  func(task.Settings, quantity.Units) string // nil: Exact
 
 	// The defaults of its fields, for a task with and without a target.
 	standard, localStandard task.Settings
@@ -117,28 +116,16 @@ func (s Setting) Exact(of task.Settings) string {
 }
 
 // Equal reports whether the setting has the same value in a and b.
-func (s Setting) Equal(a, b task.Settings) bool {
-	a.Delta = a.Delta.OrDefault()
-	b.Delta = b.Delta.OrDefault()
-	withValueOfB := a
-	s.Copy(&withValueOfB, b)
-	return withValueOfB == a
-}
+func (s Setting) Equal(a, b task.Settings) bool { return a.Only(s.Key).Differences(b.Only(s.Key)) == 0 }
 
 // IsSet reports whether the setting differs from its zero value.
 func (s Setting) IsSet(of task.Settings) bool { return !s.Equal(of, task.Settings{}) }
 
 // Copy gives the setting in to the value that it has in from.
-func (s Setting) Copy(to *task.Settings, from task.Settings) {
-	for _, name := range s.fields {
-		reflect.ValueOf(to).Elem().FieldByName(name).Set(reflect.ValueOf(from).FieldByName(name))
-	}
-}
+func (s Setting) Copy(to *task.Settings, from task.Settings) { *to = to.With(s.Key, from) }
 
 // IsIn reports whether a patch gives the setting.
-func (s Setting) IsIn(p task.Patch) bool {
-	return slices.ContainsFunc(s.fields, func(name string) bool { return !reflect.ValueOf(p).FieldByName(name).IsNil() })
-}
+func (s Setting) IsIn(p task.Patch) bool { return p.Keys().Has(s.Key) }
 
 // Input returns the input that can give the setting as it is in of.
 func (s Setting) Input(of task.Settings) Input {
@@ -146,8 +133,11 @@ func (s Setting) Input(of task.Settings) Input {
 }
 
 // Changed lists the settings that differ between a and b.
-func Changed(a, b task.Settings) []Setting {
-	return slices.DeleteFunc(slices.Clone(All), func(s Setting) bool { return s.Equal(a, b) })
+func Changed(a, b task.Settings) []Setting { return Of(a.Differences(b)) }
+
+// Of lists the settings in keys.
+func Of(keys task.Keys) []Setting {
+	return slices.DeleteFunc(slices.Clone(All), func(s Setting) bool { return !keys.Has(s.Key) })
 }
 
 // Defaults returns the settings of a new task, apart from its schedule.

@@ -9,7 +9,7 @@ import (
 	"btrmesh/state/task"
 )
 
-// The names of the settings that decide how much history is kept. The names of all settings are stored in state.Overrides.
+// The names of the settings that decide how much history is kept.
 const (
 	KeepHere    = "keep here"
 	KeepThere   = "keep there"
@@ -19,9 +19,9 @@ const (
 
 // All lists the settings in the order in which they are shown. Callers must not modify it.
 //
-// To add a setting, add a field of the same name to task.Settings and task.Patch, and an entry here.
+// To add a setting, add a field of the same name to task.Settings and task.Patch, a bit to task.Keys, and an entry here.
 var All = []Setting{{
-	Name: "frequency", Kind: When, Local: true, fields: []string{"EverySeconds", "Schedule"},
+	Name: "frequency", Kind: When, Local: true, Key: task.KeyFrequency,
 	check: checkSchedule, show: showSchedule,
 	Inputs: []Input{{
 		Name: "every", Read: readEvery, Text: everyText,
@@ -37,7 +37,7 @@ var All = []Setting{{
 		Label: "Cron schedule", Help: "For example 30 2 * * mon-fri. Replaces the interval.",
 	}},
 }, {
-	Name: KeepHere, Kind: Retention, Local: true, fields: []string{"KeepSource", "KeepSourcePolicy"},
+	Name: KeepHere, Kind: Retention, Local: true, Key: task.KeyKeepSource,
 	check:    checkKeepSource,
 	standard: task.Settings{KeepSource: 2}, localStandard: task.Settings{KeepSourcePolicy: plan.DefaultKeep().String()},
 	Inputs: []Input{{
@@ -46,7 +46,7 @@ var All = []Setting{{
 		Label: "Restore points on this appliance", Help: "They take space beside the share, and restore fastest.",
 	}},
 }, {
-	Name: KeepThere, Kind: Retention, fields: []string{"KeepTarget"},
+	Name: KeepThere, Kind: Retention, Key: task.KeyKeepTarget,
 	check: checkKeepTarget, standard: task.Settings{KeepTarget: plan.DefaultKeep().String()},
 	Inputs: []Input{{
 		Name: "keep-target", Read: readKeepTarget, Text: keepTargetText,
@@ -54,7 +54,7 @@ var All = []Setting{{
 		Label: "Restore points in each copy", Help: "Daily 14 keeps the last restore point of each of 14 days.",
 	}},
 }, {
-	Name: "limit", Kind: Bound, fields: []string{"LimitBytesPerSecond"},
+	Name: "limit", Kind: Bound, Key: task.KeyLimit,
 	check: checkLimit, show: showLimit,
 	Inputs: []Input{{
 		Name: "bwlimit", Read: readLimit, Text: func(s task.Settings) string { return input.SizeText(s.LimitBytesPerSecond) },
@@ -63,7 +63,7 @@ var All = []Setting{{
 		Help:  "To limit all shares together, use “Limit speed” under Places. This limit is for each share, for example 500K or 10 MB/s.",
 	}},
 }, {
-	Name: "window", Kind: Bound, fields: []string{"Window", "OutsideBytesPerSecond"},
+	Name: "window", Kind: Bound, Key: task.KeyWindow,
 	check: checkWindow, show: showWindow,
 	Inputs: []Input{{
 		Name: "window", Read: readWindow, Text: windowText,
@@ -71,7 +71,7 @@ var All = []Setting{{
 		Label: "Time window", Help: "For example 22:00-06:00, or 22:00-06:00,outside=2M to go slowly at other times.",
 	}},
 }, {
-	Name: "verify", Kind: Option, fields: []string{"VerifyEverySeconds"},
+	Name: "verify", Kind: Option, Key: task.KeyVerify,
 	check: checkVerify, show: showVerify, standard: task.Settings{VerifyEverySeconds: 30 * 24 * 3600},
 	Inputs: []Input{{
 		Name: "verify-every", Read: readVerifyEvery, Text: func(s task.Settings) string { return input.SecondsText(s.VerifyEverySeconds) },
@@ -79,7 +79,7 @@ var All = []Setting{{
 		Label: "Verify every", Help: "How often to compare the copy with the original, or off.",
 	}},
 }, {
-	Name: "delta", Kind: Option, fields: []string{"Delta"},
+	Name: "delta", Kind: Option, Key: task.KeyDelta,
 	check: checkDelta,
 	Inputs: []Input{{
 		Name: "delta", Read: readDelta, Text: func(s task.Settings) string { return string(s.Delta.OrDefault()) },
@@ -87,7 +87,7 @@ var All = []Setting{{
 		Label: "Delta transfer", Help: "auto sends only the changed parts of rewritten files; off disables this.",
 	}},
 }, {
-	Name: "away", Kind: Option, fields: []string{"AwaySeconds", "AwayMode"},
+	Name: "away", Kind: Option, Key: task.KeyAway,
 	check: checkAway, show: showAway,
 	Inputs: []Input{{
 		Name: "away", Read: readAway, Text: AwayText,
@@ -96,7 +96,7 @@ var All = []Setting{{
 		Help:  "For USB disks that you rotate or a NAS that sleeps, for example 14 days, or off. 14d,warn also warns while no disk is plugged in.",
 	}},
 }, {
-	Name: WhenFull, Kind: Option, fields: []string{"WhenFull"},
+	Name: WhenFull, Kind: Option, Key: task.KeyWhenFull,
 	check: checkWhenFull,
 	Inputs: []Input{{
 		Name: "when-full", Read: readWhenFull, Text: func(s task.Settings) string { return string(cmp.Or(s.WhenFull, task.Stop)) },
@@ -104,7 +104,7 @@ var All = []Setting{{
 		Label: "When the place is full", Help: "stop keeps all restore points and makes no new ones; thin deletes the oldest until the new one fits.",
 	}},
 }, {
-	Name: KeepAtLeast, Kind: Option, fields: []string{"KeepAtLeast"},
+	Name: KeepAtLeast, Kind: Option, Key: task.KeyKeepAtLeast,
 	check: checkKeepAtLeast,
 	Inputs: []Input{{
 		Name: "keep-at-least", Read: readKeepAtLeast, Text: task.Settings.MinimumHistory,
@@ -112,10 +112,10 @@ var All = []Setting{{
 		Label: "When thinning, keep at least", Help: "For example 30 days, 1 year or daily=7,monthly=3.",
 	}},
 }, {
-	Name: "ignore", Kind: Omission, fields: []string{"Ignore", "IgnoreBindings"},
+	Name: "ignore", Kind: Omission, Key: task.KeyIgnore,
 	check: checkIgnore, show: showIgnore, Inputs: []Input{Ignore},
 }, {
-	Name: "ignore caches", Kind: Omission, fields: []string{"IgnoreCaches"},
+	Name: "ignore caches", Kind: Omission, Key: task.KeyIgnoreCaches,
 	check: func(*task.Settings) error { return nil },
 	Inputs: []Input{{
 		Name: "ignore-caches", Form: Switch, Read: readIgnoreCaches,

@@ -1,15 +1,17 @@
-// Package effective derives the settings that apply to one share in one place, and where each of them comes from.
+// Package effective says where the settings of a copy come from, and what an edit does to them.
 //
-// A task stores the resulting values, which the scheduler reads. state.Overrides names the settings
-// that the owner has overridden. All functions are pure.
+// A setting comes from the policy, the place or the copy itself, and task.Derive lets the most specific win. Only Read has an effect.
 package effective
 
 import (
+	"fmt"
 	"slices"
 
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
@@ -20,37 +22,80 @@ type Origin string
 const (
 	Default   Origin = "default"
 	Policy    Origin = "policy"
+	Place     Origin = "place"
 	History   Origin = "history"   // the copy was found with a longer retention, and has kept it
 	Exception Origin = "exception" // the owner chose it for this copy
 )
 
-// Settings are the settings of a policy's task.
+// retentions are the settings that a copy can inherit.
+const retentions = task.KeyKeepSource | task.KeyKeepTarget
+
+// Settings are the settings of a copy, with their sources.
 type Settings struct {
 	task.Settings
-
-	Policy     task.Settings
-	Overridden []string // to store in state.Overrides
+	Policy             task.Settings
+	Place              task.Layer
+	Follows, Inherited task.Keys // see state.Task
 }
 
-// Of returns the settings of a task from its stored values, those of its policy, and its entry in state.Overrides.
-func Of(stored, policy task.Settings, overridden []string) Settings {
-	return Settings{Settings: stored, Policy: policy, Overridden: overridden}
+// New returns the settings of a copy that has none of its own.
+func New(policy task.Settings, place task.Layer) Settings {
+	return Settings{Settings: task.Derive(policy, place, task.Layer{}), Policy: policy, Place: place, Follows: task.AllKeys}
 }
 
-// OriginOf returns where the value of a setting comes from. A difference that nothing else explains is an exception.
-func (e Settings) OriginOf(s setting.Setting) Origin {
-	isPolicys := s.Equal(e.Settings, e.Policy)
-	switch {
-	case e.overrides(s):
-		return Exception
-	case isPolicys && s.Equal(e.Policy, setting.Defaults(false)):
-		return Default
-	case isPolicys:
-		return Policy
-	case s.Kind == setting.Retention && covers(s, e.Settings, e.Policy):
-		return History
+// Of returns the settings of a policy's task.
+func Of(t state.Task, policy task.Settings, place task.Layer) Settings {
+	return Settings{Settings: t.Settings, Policy: policy, Place: place, Follows: t.Follows, Inherited: t.Inherited}
+}
+
+// Standalone returns the settings of a task without a policy. Those that differ from the defaults count as the owner's choice.
+func Standalone(t state.Task) Settings {
+	defaults := setting.Defaults(t.LocalOnly)
+	return Settings{Settings: t.Settings, Policy: defaults, Follows: task.AllKeys &^ t.Differences(defaults)}
+}
+
+// Read returns the settings of any task, with its stored policy and place.
+func Read(tx *state.Tx, t state.Task) (Settings, error) {
+	policy, hasPolicy, err := tx.Policy(t.Policy)
+	if err != nil {
+		return Settings{}, fmt.Errorf("read the policy of %s: %w", t.Name, err)
 	}
-	return Exception
+	if !hasPolicy {
+		return Standalone(t), nil
+	}
+	place, err := tx.PlaceSettings(t.Place())
+	if err != nil {
+		return Settings{}, fmt.Errorf("read the place of %s: %w", t.Name, err)
+	}
+	return Of(t, policy.Settings, place), nil
+}
+
+// AssignTo gives t the settings. A task without a policy keeps all of them as its own.
+func (e Settings) AssignTo(t *state.Task) {
+	t.Settings = e.Settings
+	t.Follows = e.Follows
+	t.Inherited = e.Inherited
+	if t.Policy == "" {
+		t.Release()
+	}
+}
+
+// Base returns the settings that the copy would have without any of its own.
+func (e Settings) Base() task.Settings { return task.Derive(e.Policy, e.Place, task.Layer{}) }
+
+// OriginOf returns where the value of a setting comes from.
+func (e Settings) OriginOf(s setting.Setting) Origin {
+	switch {
+	case e.Inherited.Has(s.Key) && covers(s, e.Settings, e.Base()):
+		return History
+	case !e.Follows.Has(s.Key):
+		return Exception
+	case e.Place.Keys.Has(s.Key):
+		return Place
+	case s.Equal(e.Policy, setting.Defaults(false)):
+		return Default
+	}
+	return Policy
 }
 
 // From returns the settings that have one of the given origins.
@@ -58,15 +103,12 @@ func (e Settings) From(origins ...Origin) []setting.Setting {
 	return seq.Filter(setting.All, func(s setting.Setting) bool { return slices.Contains(origins, e.OriginOf(s)) })
 }
 
-// Edited returns the settings after the owner's edit of the task, which has set them to values. Giving a setting the value
-// of the policy ends its exception.
-func (e Settings) Edited(patch task.Patch, values task.Settings) Settings {
-	e.Settings = values
-	for _, s := range setting.All {
-		if s.IsIn(patch) {
-			e.setOverridden(s, !s.Equal(values, e.Policy))
-		}
-	}
+// Choose returns the settings after the owner has chosen some values for this copy. Choosing the value of its place or
+// policy ends an exception.
+func (e Settings) Choose(keys task.Keys, values task.Settings) Settings {
+	e.Settings = e.With(keys, values)
+	e.Follows = e.Follows&^keys | keys&^e.Differences(e.Base())
+	e.Inherited &^= keys
 	return e
 }
 
@@ -76,63 +118,51 @@ func (e Settings) Excepted(patch task.Patch) (Settings, error) {
 	if err := setting.Check(&e.Settings); err != nil {
 		return Settings{}, err
 	}
-	for _, s := range setting.All {
-		if s.IsIn(patch) {
-			e.setOverridden(s, true)
-		}
-	}
+	e.Follows &^= patch.Keys()
+	e.Inherited &^= patch.Keys()
 	return e, nil
 }
 
-// Adopted returns the settings with every difference from the policy as an exception. It suits a task whose past is unknown.
-func (e Settings) Adopted() Settings {
-	for _, s := range setting.Changed(e.Settings, e.Policy) {
-		e.setOverridden(s, true)
-	}
-	return e
-}
-
-// Under returns the same values under another policy.
-func (e Settings) Under(policy task.Settings) Settings {
-	inherited := e.From(History)
+// Under returns the same values for a copy with another policy or place. Those that would change become its own.
+func (e Settings) Under(policy task.Settings, place task.Layer) Settings {
 	e.Policy = policy
-	for _, s := range setting.Changed(e.Settings, policy) {
-		if !slices.ContainsFunc(inherited, func(other setting.Setting) bool { return other.Name == s.Name }) {
-			e.setOverridden(s, true)
-		}
-	}
+	e.Place = place
+	e.Follows &^= e.Differences(e.Base())
 	return e
 }
 
-// Revived returns the settings of an archived task that has been given new values, of which some are overridden. Of its
-// earlier exceptions, only the longer histories have survived that.
-func (e Settings) Revived(overridden []string) Settings {
-	for _, s := range setting.All {
-		hasSurvived := e.overrides(s) && !s.Equal(e.Settings, e.Policy)
-		e.setOverridden(s, hasSurvived || slices.Contains(overridden, s.Name))
+// Continuing returns the settings with retentions that also keep the snapshots of an earlier task.
+func (e Settings) Continuing(earlier state.Task) Settings {
+	var chosen task.Keys
+	if earlier.Policy != "" {
+		chosen = retentions &^ earlier.Follows &^ earlier.Inherited
 	}
+	both := extended(retentions, e.Settings, earlier.Settings)
+	longer := both.Differences(e.Settings)
+	e.Settings = both
+	e.Inherited = (e.Inherited | longer&e.Follows) &^ (longer & chosen)
+	e.Follows &^= longer
 	return e
-}
-
-func (e Settings) overrides(s setting.Setting) bool { return slices.Contains(e.Overridden, s.Name) }
-
-// setOverridden leaves the earlier list unchanged, because other values may share it.
-func (e *Settings) setOverridden(s setting.Setting, isOverridden bool) {
-	names := seq.Filter(e.Overridden, func(name string) bool { return name != s.Name })
-	if isOverridden {
-		names = append(names, s.Name)
-	}
-	slices.Sort(names)
-	e.Overridden = names
 }
 
 // covers reports whether the retention s keeps at least as much in a as in b. Rules that cannot be read keep nothing.
 func covers(s setting.Setting, a, b task.Settings) bool {
 	parse := plan.ParseKeep
-	if s.Name == setting.KeepAtLeast {
+	if s.Key == task.KeyKeepAtLeast {
 		parse = plan.ParseMinimum
 	}
 	first, _ := parse(s.Exact(a))
 	second, _ := parse(s.Exact(b))
 	return first.Covers(second)
+}
+
+// extended returns own with retentions that also keep the snapshots of those in other.
+func extended(keys task.Keys, own, other task.Settings) task.Settings {
+	if keys.Has(task.KeyKeepTarget) {
+		own.KeepTarget = lifecycle.KeepBoth(own.KeepTarget, other.KeepTarget)
+	}
+	if keys.Has(task.KeyKeepSource) {
+		own = lifecycle.KeepBothOnSource(own, other)
+	}
+	return own
 }

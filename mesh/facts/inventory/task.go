@@ -36,6 +36,7 @@ type Task struct {
 	Phase    task.Phase     `json:"phase"`
 	Settings task.Settings  `json:"settings"`
 	Policy   string         `json:"policy,omitempty"`
+	OfPlace  task.Keys      `json:"of_place,omitempty"` // the settings that come from its place
 	StandIn  bool           `json:"stand_in,omitempty"` // its share stands in for its target
 
 	Share     ShareID    `json:"share"`

@@ -20,6 +20,10 @@ func Inherit(t *state.Task, found string) {
 
 // Propose gives t rules that the owner has not chosen for its replica, so that Inherit may extend them.
 func Propose(t *state.Task, keep string) {
+	if keep != t.KeepTarget && t.Follows.Has(task.KeyKeepTarget) {
+		t.Follows &^= task.KeyKeepTarget
+		t.Inherited |= task.KeyKeepTarget
+	}
 	t.KeepTarget = keep
 	t.SettledKeep = keep
 }

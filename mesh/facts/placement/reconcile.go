@@ -175,7 +175,7 @@ func (r *reconciler) isGivenUp(t Task, after time.Duration) bool {
 		return false
 	}
 	holder := r.holders[t.Target]
-	offline := !holder.Online && r.Now.Sub(holder.LastSeen) >= after
+	offline := !holder.Online && r.Now.Sub(holder.LastSeen) >= after+t.MayBeAway
 	refusing := !t.RefusedSince.IsZero() && r.Now.Sub(t.RefusedSince) >= after
 	return offline || refusing
 }

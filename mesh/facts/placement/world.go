@@ -89,9 +89,10 @@ type Task struct {
 	Target, Replaces certs.ID
 	TargetPool       string
 	Phase            task.Phase
-	Stored           bool      // its first copy was committed
-	Confirmed        bool      // the target reports an intact, current copy
-	RefusedSince     time.Time // zero unless the target is full or otherwise refuses it
+	Stored           bool          // its first copy was committed
+	Confirmed        bool          // the target reports an intact, current copy
+	MayBeAway        time.Duration // for how long its place may be off
+	RefusedSince     time.Time     // zero unless the target is full or otherwise refuses it
 }
 
 // Action is the kind of a Change.

@@ -311,18 +311,6 @@ func (s *sending) waitsBehind(snap, base btrfs.Snapshot) bool {
 	return isNewer && slices.ContainsFunc(s.unmodified, isWaiting)
 }
 
-// failBacklog updates a task after a run that did not succeed. With skip, the next run sends the current
-// state, because the snapshot may contain an unreadable or huge file that the share no longer has.
-func (s *sending) failBacklog(t *state.Task, skip bool) {
-	t.SkipBacklog = skip && s.sendsBacklog() && !s.sendsCurrent() && !t.SkipBacklog
-	switch {
-	case t.SkipBacklog:
-		t.RunRequested = s.svc.Now()
-	case s.sendsBacklog() && !s.svc.isRequestedSince(*t, s.run.Stored().Started):
-		t.RunRequested = time.Time{} // an unfulfilled request would bypass the backoff
-	}
-}
-
 // clearSentBacklog removes the snapshots that the target has from the backlog.
 func (s *sending) clearSentBacklog(ctx context.Context) error {
 	holder := catalog.BacklogHolder(s.task.Name)

@@ -83,19 +83,23 @@ func (s *sending) thinningOffer(tx *state.Tx) (thinningOffer, error) {
 	if err != nil {
 		return thinningOffer{}, err
 	}
-	overrides, err := tx.Overrides()
-	if err != nil {
+	turnOn := task.Patch{WhenFull: new(task.Thin)}
+	follow := func(t state.Task) (state.Task, error) {
+		if !hasPolicy || t.Policy != policy.Name {
+			return t, nil
+		}
+		before, err := effective.Read(tx, t)
+		if err != nil {
+			return state.Task{}, err
+		}
+		after, err := before.After(effective.Edit{Policy: turnOn.Apply(policy.Settings), Place: before.Place})
+		after.AssignTo(&t)
+		return t, err
+	}
+	offer := thinningOffer{running: seq.Filter(all, runsNow)}
+	if offer.task, err = follow(s.task); err != nil {
 		return thinningOffer{}, err
 	}
-	turnOn := task.Patch{WhenFull: new(task.Thin)}
-	follow := func(t state.Task) state.Task {
-		if hasPolicy && t.Policy == policy.Name {
-			next, _ := effective.Of(t.Settings, policy.Settings, overrides.ByTask[t.Name]).Follow(turnOn.Apply(policy.Settings))
-			t.Settings = next.Settings
-		}
-		return t
-	}
-	offer := thinningOffer{task: follow(s.task), running: seq.Filter(all, runsNow)}
 	if !offer.task.Thins() {
 		offer.thinner.Task = s.task.Name
 		offer.task.Settings = turnOn.Apply(s.task.Settings)
@@ -103,7 +107,9 @@ func (s *sending) thinningOffer(tx *state.Tx) (thinningOffer, error) {
 	}
 	offer.thinner.Policy = policy.Name
 	for i, t := range offer.running {
-		offer.running[i] = follow(t)
+		if offer.running[i], err = follow(t); err != nil {
+			return thinningOffer{}, err
+		}
 	}
 	return offer, nil
 }

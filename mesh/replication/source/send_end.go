@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/jitter"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/event"
@@ -19,7 +15,6 @@ import (
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
-	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
 
@@ -59,15 +54,9 @@ func (s *sending) fulfil(t *state.Task, rec *state.Run) {
 		rec.AsOf = s.round.started
 		return
 	}
-	if s.asOf.IsZero() || !s.svc.isRequestedSince(*t, s.asOf) {
+	if s.asOf.IsZero() || !s.svc.moment().isRequestedSince(*t, s.asOf) {
 		t.RunRequested = time.Time{}
 	}
-}
-
-// isRequestedSince reports whether a run of t was requested after since. A request that is dated in the future
-// precedes a correction of the clock. It must not count, or it would start runs until that date.
-func (svc *Service) isRequestedSince(t state.Task, since time.Time) bool {
-	return t.RunRequested.After(since) && !t.RunRequested.After(svc.Now())
 }
 
 // recheckShare checks whether the share still equals the sent snapshot. If so, this run also
@@ -219,129 +208,57 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	if err == nil || s.run.Stored().State.Final() {
 		return nil
 	}
-	next, why := runs.Verdict(ctx, err)
-	failure := s.withRemedy(s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why), why)
-	isAsleep := next == state.Failed && s.foundTargetAsleep(ctx, failure.Code)
-	if isAsleep { // it resumes when the target is back
-		next = state.Paused
-	}
-	rec := s.run.Record()
-	resumes := stalled(s.task.Stalled, rec, err)
-	deltaFailed := mayBeDeltaFailure(rec, err) || s.mayBeBaseFailure(ctx, err)
-	wasAccepted := rec.State != state.Planned
+	o := s.observeEnd(ctx, err)
 	isOver := s.isRestoreFinished(err)
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[contact.ArgReverseTask] != "" {
 		isOver = true
 		event.TaskRetired(s.task.Name).Publish(s.svc.Log)
 	}
-	end := func(tx *state.Tx, rec *state.Run) error {
-		rec.Code, rec.Args = failure.Code, failure.Args
-		stored := s.change(tx, func(t *state.Task) {
-			t.Stalled, t.DeltaFailed = resumes, t.DeltaFailed || deltaFailed
-			if s.task.FullRequested && s.hasParent && next == state.Failed && !contact.WasLost(*rec) {
-				t.FullRequested = false // retrying it would block incremental runs
-			}
-			s.svc.reschedule(t, next)
-			if next == state.Failed {
-				t.FailedRun = standingFailure(t.FailedRun, *rec, wasAccepted)
-			}
-			s.failBacklog(t, next == state.Failed && mayDependOnContent(err, resumes))
-			rec.Skipped = t.SkipBacklog
-			if runs.Refused(err, wire.ReplicaPromoted) {
-				lifecycle.Record(t, lifecycle.Promoted, s.svc.Now())
-			}
-		})
-		if stored != nil || !isOver {
-			return stored
+	advance := func(tx *state.Tx) error {
+		return s.change(tx, func(t *state.Task) { *t = o.advance(*t, s.svc.moment()) })
+	}
+	record := func(tx *state.Tx, rec *state.Run) error {
+		if err := advance(tx); err != nil {
+			return err
+		}
+		rec.Code = o.failure.Code
+		rec.Args = o.failure.Args
+		rec.Skipped = s.task.SkipBacklog
+		if !isOver {
+			return nil
 		}
 		return s.apply(tx, lifecycle.Superseded)
 	}
-	switch {
-	case runs.Refused(err, wire.Busy) && rec.State == state.Planned:
-		return s.waitTurn(strings.TrimSuffix(failure.Msg, "."))
-	case rec.State == state.Planned && s.foundDiskAway(ctx, err):
-		return s.waitTurn(plan.AwayReason)
-	case rec.State == state.Planned && isAsleep:
-		return s.waitTurn(plan.AsleepReason)
-	case errors.As(err, new(*awaitsRelativeError)):
-		return s.waitTurn(err.Error())
-	case errors.Is(err, errReverting) && rec.State == state.Planned:
-		return s.waitTurn(strings.TrimSuffix(errReverting.Msg, "."))
-	case rec.State != state.Committing || settles(err):
-		return s.become(next, end)
-	case errors.As(err, new(*wire.Refusal)):
+	switch o.ending() {
+	case postponed:
+		return s.svc.Store.Update(advance)
+	case unanswered:
+		s.svc.Log.Warn("answer lost, the next run asks the target", "task", s.task.Name, "run", o.run.Number, "err", err)
+		return s.svc.Store.Update(advance)
+	case failedInCommit:
 		s.svc.Log.Warn("the target failed during the commit; the next run will ask for the result", "task", s.task.Name,
-			"run", rec.Number, "err", err)
-		return s.run.Become(state.Committing, end)
+			"run", o.run.Number, "err", err)
+		return s.run.Become(state.Committing, record)
 	default:
-		s.svc.Log.Warn("answer lost, the next run asks the target", "task", s.task.Name, "run", rec.Number, "err", err)
-		return s.svc.Store.Update(func(tx *state.Tx) error {
-			return s.change(tx, func(t *state.Task) { s.svc.reschedule(t, next) })
-		})
+		return s.become(o.verdict, record)
 	}
 }
 
-// settles reports whether err proves that nothing was committed. A target that fails during
-// the commit may still have the snapshot.
-func settles(err error) bool {
-	no, ok := errors.AsType[*wire.Refusal](err)
-	if !ok {
-		return false
+// observeEnd gathers the facts about a run that has ended with err. It may ask the target.
+func (s *sending) observeEnd(ctx context.Context, err error) outcome {
+	verdict, why := runs.Verdict(ctx, err)
+	o := outcome{
+		err: err, verdict: verdict, failure: s.withRemedy(s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why), why),
+		wasNeedlesslyFull: s.task.FullRequested && s.hasParent, sendsBacklog: s.sendsBacklog(), sendsCurrent: s.sendsCurrent(),
 	}
-	switch no.Code {
-	case wire.Internal, wire.IO, wire.ShuttingDown, wire.NotGranted, wire.PoolAbsent:
-		return false
-	default:
-		return true
+	if verdict == state.Failed && s.foundTargetAsleep(ctx, o.failure.Code) { // it resumes when the target is back
+		o.isTargetAsleep = true
+		o.verdict = state.Paused
 	}
+	o.run = s.run.Record()
+	o.mayBeDeltaFailure = mayBeDeltaFailure(o.run, err) || s.mayBeBaseFailure(ctx, err)
+	o.isDiskAway = o.run.State == state.Planned && s.foundDiskAway(ctx, err)
+	return o
 }
 
-// stalled returns the number of consecutive resumes that made no progress despite a working
-// connection. A diverged stream or an unreadable snapshot can never be resumed, so it gives the maximum.
-func stalled(before uint32, rec state.Run, err error) uint32 {
-	switch {
-	case errors.Is(err, sendstream.ErrDiverged), errors.As(err, new(*btrfs.UnreadableError)):
-		return math.MaxUint8
-	case rec.State == state.Planned,
-		errors.Is(err, stream.ErrLost), errors.Is(err, stream.ErrGoodbye), errors.Is(err, stream.ErrStalled):
-		return before
-	case rec.AppliedBytes > rec.ResumedBytes:
-		return 0
-	}
-	return min(before+1, math.MaxUint8)
-}
-
-// waitTurn postpones the task while the target is busy. This is not a failure and is not
-// recorded in the history.
-func (s *sending) waitTurn(busy string) error {
-	return s.svc.Store.Update(func(tx *state.Tx) error {
-		return s.change(tx, func(t *state.Task) {
-			t.Busy = busy
-			t.NextTry = s.svc.Now().Add(plan.BusyRetry(s.svc.retryJitter(t)))
-		})
-	})
-}
-
-// reschedule sets the next attempt after a run that ended in the given state. Failures back
-// off; a cancelled or paused run returns to the schedule.
-func (svc *Service) reschedule(t *state.Task, end state.RunState) {
-	switch end {
-	case state.Cancelled:
-		t.RunRequested, t.FullRequested, t.Failures, t.NextTry = time.Time{}, false, 0, time.Time{}
-	case state.Paused:
-		t.Failures, t.NextTry = 0, time.Time{}
-	default:
-		if t.Failures == 0 || t.FailingSince.IsZero() {
-			t.FailingSince = svc.Now()
-		}
-		t.Failures++
-		every := time.Duration(t.EverySeconds) * time.Second
-		t.NextTry = svc.Now().Add(plan.Backoff(int(t.Failures), every, svc.retryJitter(t)))
-	}
-}
-
-// retryJitter returns a number in [0,1) that differs between appliances, tasks and attempts. The minute
-// tells apart the attempts at a busy target, which nothing counts.
-func (svc *Service) retryJitter(t *state.Task) float64 {
-	return jitter.New(svc.Me, t.Name, t.NextRun, t.Failures, svc.Now().Minute()).Fraction()
-}
+func (svc *Service) moment() moment { return moment{appliance: svc.Me, now: svc.Now()} }

@@ -103,7 +103,7 @@ func (svc *Service) Recover() error {
 	return svc.Store.Update(func(tx *state.Tx) error {
 		var errs []error
 		for _, rec := range open {
-			errs = append(errs, tx.ChangeTask(rec.Task, func(t *state.Task) { svc.reschedule(t, state.Failed) }))
+			errs = append(errs, tx.ChangeTask(rec.Task, func(t *state.Task) { *t = svc.moment().rescheduled(*t, state.Failed) }))
 		}
 		return errors.Join(errs...)
 	})

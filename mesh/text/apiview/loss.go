@@ -1,6 +1,7 @@
 package apiview
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -112,18 +113,27 @@ func reducesRetention(c *loss.Change) bool {
 		!lifecycle.KeepsAll(c.After.SourceRetention(), c.Before.SourceRetention())
 }
 
-// Exceptions renders the tasks that deviate from their policy.
-func (svc *Service) Exceptions(deviations []policy.Deviation) (list []control.Exception) {
+// Exceptions renders the places and then the tasks that deviate from their policy.
+func (svc *Service) Exceptions(deviations []policy.Deviation) []control.Exception {
+	var ofPlaces, ofCopies []control.Exception
 	for _, d := range deviations {
 		t := d.Task
-		place := svc.place(loss.Place{Holder: t.Target, Pool: t.TargetPool})
-		shown := control.Exception{Share: t.Share, Pool: t.PoolName, Place: place, Task: t.Name}
-		for _, s := range d.From(effective.Exception, effective.History) {
-			shown.Settings = append(shown.Settings, control.SettingOrigin{
-				Name: s.Name, Value: s.Show(t.Settings, quantity.IEC), Origin: string(d.OriginOf(s)),
-			})
+		place := svc.Target(t.Place())
+		isListed := slices.ContainsFunc(ofPlaces, func(e control.Exception) bool { return e.Place == place })
+		if d.Place.Keys != 0 && !isListed {
+			ofPlaces = append(ofPlaces, control.Exception{Place: place, Settings: origins(effective.New(d.Policy, d.Place), effective.Place)})
 		}
-		list = append(list, shown)
+		if own := origins(d.Settings, effective.Exception, effective.History); len(own) > 0 {
+			ofCopies = append(ofCopies, control.Exception{Share: t.Share, Pool: t.PoolName, Place: place, Task: t.Name, Settings: own})
+		}
+	}
+	return append(ofPlaces, ofCopies...)
+}
+
+// origins renders the settings that have one of some origins.
+func origins(e effective.Settings, wanted ...effective.Origin) (list []control.SettingOrigin) {
+	for _, s := range e.From(wanted...) {
+		list = append(list, control.SettingOrigin{Name: s.Name, Value: s.Show(e.Settings, quantity.IEC), Origin: string(e.OriginOf(s))})
 	}
 	return list
 }

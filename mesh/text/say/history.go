@@ -253,7 +253,7 @@ func changesHistory(c control.SettingsChange) bool {
 // Exceptions lists the copies whose settings do not all come from their policy.
 func (s Style) Exceptions(p control.Policy) (facts []control.Fact) {
 	for _, e := range p.Exceptions {
-		text := e.Share + " → " + glossary.Address(s.Owner, e.Place) + ": " + OwnSettings(e)
+		text := cmp.Or(e.Share, "all shares") + " → " + glossary.Address(s.Owner, e.Place) + ": " + OwnSettings(e)
 		facts = append(facts, control.Fact{Name: "exception", Text: text})
 	}
 	return facts

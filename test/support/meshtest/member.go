@@ -13,6 +13,7 @@ import (
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/test/support/btrfstest"
 )
 
@@ -284,10 +285,14 @@ func (m *Member) Reopen(task string, number uint64) {
 }
 
 // SetKeep changes a task's retention on a stopped node.
-func (m *Member) SetKeep(task string, source uint32, target string) {
+func (m *Member) SetKeep(name string, source uint32, target string) {
 	m.T.Helper()
 	m.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(task, func(t *state.Task) { t.KeepSource, t.KeepTarget = int64(source), target })
+		return tx.ChangeTask(name, func(t *state.Task) {
+			t.KeepSource = int64(source)
+			t.KeepTarget = target
+			t.Follows &^= task.KeyKeepSource | task.KeyKeepTarget
+		})
 	})
 }
 

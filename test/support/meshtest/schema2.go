@@ -3,6 +3,7 @@ package meshtest
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,7 +18,16 @@ import (
 func (m *Member) StartFromSchema2() {
 	m.T.Helper()
 	const magic = "btrmesh members 1\n"
-	const schemaKey, overridesKey, changesKey = "\x00", "\x01\x14", "\x0d" // see state/keys.go
+	const schemaKey, changesKey = "\x00", "\x0d" // see state/keys.go
+	m.Update(func(tx *state.Tx) error {
+		all, err := tx.Tasks()
+		for _, t := range all {
+			t.Follows = 0
+			t.Inherited = 0
+			err = errors.Join(err, tx.PutTask(t))
+		}
+		return err
+	})
 	file, err := m.Store.Backup(nil)
 	m.Check(err)
 	var items, kept [][]byte
@@ -26,7 +36,7 @@ func (m *Member) StartFromSchema2() {
 		var entry map[int][]byte
 		m.Check(cbor.Unmarshal(item, &entry))
 		switch key, value := string(entry[1]), entry[2]; key {
-		case schemaKey, overridesKey:
+		case schemaKey:
 			continue
 		case changesKey:
 			binary.BigEndian.PutUint64(value, binary.BigEndian.Uint64(value)+1)
