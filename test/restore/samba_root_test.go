@@ -29,7 +29,8 @@ func openToAll(t *testing.T, dir string) {
 // stand-in for systemctl, and returns the Samba settings.
 func installView(a *lab.Appliance, share, root string) string {
 	a.T.Helper()
-	const systemctl = `systemctl() { eval "$(grep -E '^(What|Where|Options)=' "$3")"; mkdir -p "$Where"; mount -o "$Options" "$What" "$Where"; }`
+	const systemctl = `systemctl() { eval "$(grep -E '^(What|Where|Options)=' "$3" | sed s/%%/%/g)"; ` +
+		`mkdir -p "$Where"; mount -o "$Options" "$What" "$Where"; }`
 	const testparm = `testparm() { command testparm "$@" smb.conf; }`
 	script := strings.NewReplacer("/srv/btrmesh", root, "/etc/systemd/system", root, "/etc/samba", root).Replace(a.Must("generate", "samba", share))
 	cmd := exec.Command("sh", "-c", systemctl+"\n"+testparm+"\n"+script)
@@ -86,6 +87,49 @@ func TestSamba_ServesVersionsRenamedForRockstor(t *testing.T) {
 			return err == nil && strings.HasSuffix(string(listing), "..\n")
 		})
 	})
+}
+
+//test:full
+func TestSamba_ViewHasPermissionsOfParents(t *testing.T) {
+	a, b, _ := lab.TwoPaired(t)
+	root := t.TempDir()
+	folder := a.Pool.Path() + "/private"
+	lab.MustRun(t, "mkdir", folder)
+	lab.MustRun(t, "btrfs", "subvolume", "create", folder+"/letters")
+	lab.MustRun(t, "chmod", "755", root, folder+"/letters")
+	lab.MustRun(t, "install", "-m", "644", "/dev/null", folder+"/letters/one")
+	for _, dir := range []string{root, a.Pool.Path(), b.Pool.Path()} {
+		openToAll(t, dir)
+	}
+	a.Must("task", "add", "private/letters", "--to", "nas-b", "--every", "1h")
+	a.RunAll()
+	reads := func(user, pattern string) bool {
+		files, err := filepath.Glob(pattern)
+		if err != nil || len(files) == 0 {
+			t.Fatalf("no file matches %s: %v", pattern, err)
+		}
+		return exec.Command("setpriv", "--reuid", user, "--regid", user, "--clear-groups", "cat", files[0]).Run() == nil
+	}
+	snapdir := func(settings string) string {
+		return regexp.MustCompile(`snapdir = (.*)`).FindStringSubmatch(settings)[1]
+	}
+	users := []string{"1001", "1002", "1003", "1004"}
+	lab.MustRun(t, "chown", "1001:1002", folder)
+	for _, acl := range []string{
+		"u::rwx,g::-,o::-", "u::rwx,g::rx,o::-", "u::rwx,g::-,u:1003:rx,o::-", "u::rwx,g::rx,u:1003:rx,m::r,o::-", "u::rwx,g::-,u:1003:-,m::r,o::rx",
+	} {
+		lab.MustRun(t, "setfacl", "--set", acl, folder)
+		view := snapdir(installView(a, "private/letters", root))
+		for _, user := range users {
+			if got, want := reads(user, view+"/*Z/one"), reads(user, folder+"/letters/one"); got != want {
+				t.Errorf("with %s, user %s reads the view: %t, and the share: %t", acl, user, got, want)
+			}
+		}
+	}
+	view := snapdir(installView(b, "private/letters@nas-a", root))
+	if reads(users[3], view+"/*Z/data/one") {
+		t.Error("anyone reads the view of the replica")
+	}
 }
 
 // testPreviousVersions applies a change to both appliances between the two versions that it reads.

@@ -30,14 +30,15 @@ const shadowCopy = `	vfs objects = shadow_copy2
 // ForShare returns the view of the source snapshots of a share in the pool at poolPath.
 func ForShare(poolPath string, share btrfs.Share) (control.SambaView, error) {
 	dir := path.Join(poolPath, btrfs.Snapshot{ShareUUID: share.UUID}.Path())
-	view := path.Join(viewRoot, share.UUID.String())
+	inner, setup := gates(path.Join(viewRoot, "share-"+share.UUID.String()), share.Path)
+	view := inner + "/versions"
 	if share.Path == "" || strings.ContainsAny(share.Path, `%"\`) {
 		return control.SambaView{}, problem.Usage(
 			"Samba cannot use the path %q. Mount the share at a path without %%, quotes or backslashes.", share.Path)
 	}
 	return control.SambaView{
 		// The marker keeps the directory from being removed with its last snapshot.
-		Setup:   []string{shell.Command("chmod 755 %[1]s && touch %[1]s/.view", dir)},
+		Setup:   append(setup, shell.Command("chmod 755 %[1]s && touch %[1]s/.view", dir)),
 		Units:   []control.MountUnit{bindMount(poolPath, dir, ".view", view)},
 		Section: sectionName(share.Name),
 		Config:  fmt.Sprintf("[%s]\n\tpath = %s\n%s\tshadow:snapdir = %s\n", sectionName(share.Name), share.Path, shadowCopy, view),
@@ -47,9 +48,14 @@ func ForShare(poolPath string, share btrfs.Share) (control.SambaView, error) {
 // ForReplica returns the view of the replica in dir, in the pool at poolPath. It has two mounts, because
 // Samba returns the newest content for every version if the share's path lies inside shadow:snapdir.
 func ForReplica(poolPath, name, dir string) (control.SambaView, error) {
-	view := fmt.Sprintf("%s/%08x", viewRoot, crc32.ChecksumIEEE([]byte(dir)))
+	view, setup := gates(fmt.Sprintf("%s/replica-%08x", viewRoot, crc32.ChecksumIEEE([]byte(dir))), poolPath)
+	if share, _, _ := strings.Cut(name, "@"); strings.Contains(share, "/") { // only its source knows who may enter its parents
+		view += "/users"
+		setup = append(setup, shell.Command("(umask 077 && mkdir -p %s)", view),
+			shell.Command("echo '# Only root can enter this view. To admit a user: setfacl -m user:NAME:x' %s", view))
+	}
 	return control.SambaView{
-		Setup: []string{shell.Command("chmod 755 %[1]s && chmod 711 %[1]s/*Z", dir)},
+		Setup: append(setup, shell.Command("chmod 755 %[1]s && chmod 711 %[1]s/*Z", dir)),
 		Units: []control.MountUnit{
 			bindMount(poolPath, dir, "latest", view+"/current"),
 			bindMount(poolPath, dir, "latest", view+"/versions"),
