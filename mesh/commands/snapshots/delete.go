@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/event"
@@ -23,7 +22,7 @@ type Objection struct {
 // Selection names one snapshot, or a time. The latter selects the snapshots before the one that was current then.
 type Selection struct{ Snapshot, Before string }
 
-// Delete deletes local snapshots. A protected snapshot is an error if it was named, and otherwise an objection.
+// Delete deletes local snapshots with their parts. A protected snapshot is an error if it was named, and otherwise an objection.
 func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry bool) (Change, error) {
 	isNamed := which.Snapshot != ""
 	if isNamed == (which.Before != "") {
@@ -34,35 +33,53 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 		if err != nil {
 			return Change{}, err
 		}
-		removal, err := svc.planRemoval(ctx, pool, s, selected)
+		plan, err := svc.planRemoval(ctx, pool, s, func(e catalog.Entry) bool {
+			return slices.ContainsFunc(selected, func(item catalog.Item) bool { return item.Local == e.Local && item.Name == e.Name })
+		})
 		if err != nil {
 			return Change{}, err
 		}
-		if refusal := removal.Refusal(); isNamed && refusal != nil {
+		if refusal := plan.Refusal(); isNamed && refusal != nil {
 			return Change{}, catalog.Explain(s.Name, refusal)
 		}
-		removal.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
+		plan.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
 		var change Change
-		doomed := Doomed{Subject: s, Origins: []btrfs.UUID{}}
-		for _, item := range removal.Items {
+		for _, item := range plan.Items {
 			if item.Delete {
 				change.Snapshots = append(change.Snapshots, item.Name)
-				doomed.Origins = append(doomed.Origins, item.Origin)
 			}
 			if item.Objection != "" {
 				change.Objections = append(change.Objections, Objection{item.Name, item.Objection, item.Delete})
 			}
 		}
-		if change.Loss, err = svc.Deleting(ctx, doomed); err != nil {
+		removals, err := svc.withParts(ctx, pool, removal{s, plan})
+		if err != nil {
+			return Change{}, err
+		}
+		var doomed []Doomed
+		for _, r := range removals {
+			doomed = append(doomed, r.doomed())
+		}
+		if change.Loss, err = svc.Deleting(ctx, doomed...); err != nil {
 			return Change{}, err
 		}
 		if dry {
 			return change, nil
 		}
-		deleted, err := svc.Catalog.In(pool).Execute(ctx, removal)
-		svc.announce(s, deleted)
-		return change, catalog.Explain(s.Name, err)
+		return change, svc.execute(ctx, pool, removals)
 	})
+}
+
+// execute stops at the first failure, because a snapshot that stays needs its parts.
+func (svc *Service) execute(ctx context.Context, pool *pools.Pool, removals []removal) error {
+	for _, r := range removals {
+		deleted, err := svc.Catalog.In(pool).Execute(ctx, r.plan)
+		svc.announce(r.Subject, deleted)
+		if err != nil {
+			return catalog.Explain(r.Name, err)
+		}
+	}
+	return nil
 }
 
 // selectForDeletion returns the items of list that which selects.
@@ -84,10 +101,7 @@ func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []cat
 	return seq.Filter(earlier, func(item catalog.Item) bool { return !item.Taken.After(first.Taken) }), nil
 }
 
-func (svc *Service) planRemoval(ctx context.Context, pool *pools.Pool, s Subject, selected []catalog.Item) (catalog.Plan, error) {
-	isSelected := func(e catalog.Entry) bool {
-		return slices.ContainsFunc(selected, func(item catalog.Item) bool { return item.Local == e.Local && item.Name == e.Name })
-	}
+func (svc *Service) planRemoval(ctx context.Context, pool *pools.Pool, s Subject, isSelected func(catalog.Entry) bool) (catalog.Plan, error) {
 	if s.Replica != nil {
 		return svc.Catalog.In(pool).PlanReplicaRemoval(ctx, s.Replica.Replica, isSelected)
 	}

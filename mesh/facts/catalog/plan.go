@@ -97,6 +97,11 @@ func (plan Plan) Spare(keep func(Item) bool) {
 	}
 }
 
+// IsPartOfOther reports whether a snapshot that is not in a set of local UUIDs lists item as a part.
+func (plan Plan) IsPartOfOther(item Item, set map[btrfs.UUID]bool) bool {
+	return slices.ContainsFunc(plan.nesting.partOf[item.Local], func(outer btrfs.UUID) bool { return !set[outer] })
+}
+
 // Execute deletes the snapshots that a plan dooms, except those that have become protected since. It
 // continues after a failure, so it returns the snapshots that it did delete beside any error. A source
 // snapshot that another task holds stays in the pool.

@@ -34,11 +34,28 @@ func (s *sim) execSnapshot(ctx context.Context, c command) error {
 		doomed := s.selected(c)
 		done, err := call(ctx, c.on, onShare(control.RouteSnapshotDelete), c.object, control.DeleteSnapshots{Snapshot: c.operand})
 		if err == nil {
-			s.checkAnnounced(doomed, len(done.Warnings) > 0)
+			s.checkAnnounced(append(doomed, s.announcedParts(doomed, done.History)...), len(done.Warnings) > 0)
 		}
 		return err
 	}
 	return s.unknown(c)
+}
+
+// announcedParts returns the snapshots beside outer that a deletion has named as those of its parts.
+func (s *sim) announcedParts(outer volumes, deletion *control.HistoryChange) (parts volumes) {
+	var names []string
+	for _, share := range cmp.Or(deletion, &control.HistoryChange{}).Shares {
+		for _, in := range share.Places {
+			names = append(names, in.Deleted...)
+		}
+	}
+	for _, v := range outer {
+		parts = append(parts, filter(s.disks, func(part volume) bool {
+			isBeside := part.place == v.place && !part.isShare() && (part.Replica == "") == (v.Replica == "")
+			return isBeside && part.family != v.family && slices.Contains(s.familiesIn(v), part.family) && slices.Contains(names, part.snapshotName())
+		})...)
+	}
+	return parts
 }
 
 // selected returns the local snapshots that a command names by task, share or replica, and perhaps by name.
