@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"compress/gzip"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -21,6 +22,21 @@ import (
 // urlParseError matches an error of url.Parse inside a quoted log or JSON value, up to the end of that value.
 // Such an error can quote the mail password, and the journal may have entries from any version.
 var urlParseError = regexp.MustCompile(`parse \\"(?:[^"\\\n]|\\.)*`)
+
+// quotedInLog matches a quoted text inside a value of the log, which is how errors name files. A value may end before the
+// closing quote.
+var quotedInLog = regexp.MustCompile(`\\"(?:[^"\\\n]|\\\\\\.|\\[^"])*(?:\\")?`)
+
+// readLog returns the recent log of the daemon, without the names of files.
+func readLog(ctx context.Context) ([]byte, error) {
+	text, err := exec.CommandContext(ctx, "journalctl", "--unit=btrmesh", "--lines=1000", "--no-pager").CombinedOutput()
+	return withoutQuotes(text), err
+}
+
+func withoutQuotes(log []byte) []byte {
+	log = urlParseError.ReplaceAll(log, []byte("parse (left out)")) // first, because it needs its quote
+	return quotedInLog.ReplaceAll(log, []byte("(left out)"))
+}
 
 // runBundle writes an archive for a bug report. A part that cannot be collected contains the error instead,
 // because the bundle is most useful when the daemon does not answer.
@@ -56,7 +72,7 @@ func runBundle(s *session) error {
 		}},
 		{"metrics.json", answerOf(s, control.RouteMetrics, control.None{})},
 		{"goroutines.json", answerOf(s, control.RouteGoroutines, control.None{})},
-		{"log.txt", exec.CommandContext(s.ctx, "journalctl", "--unit=btrmesh", "--lines=1000", "--no-pager").CombinedOutput},
+		{"log.txt", func() ([]byte, error) { return readLog(s.ctx) }},
 	} {
 		text, failed := part.make()
 		if failed != nil {

@@ -312,6 +312,8 @@ var table = []row{
 		"run this command in the share to list such paths, then shorten them\nhint: find . | LC_ALL=C awk 'length > 4097'"},
 	{CodeRunFailed, ExitTransfer, "the file {unreadable} in {share} cannot be read (input/output error); restore or delete it.\n" +
 		"hint: sudo btrmesh file versions {path}\nhint: sudo btrmesh file restore {path} --at {snapshot} --overwrite"},
+	{CodeRunFailed, ExitTransfer, "a file in {unreadable_in} cannot be read (input/output error); restore or delete it.\n" +
+		"hint: sudo btrmesh task show {task}  # names the file"},
 	{CodeRunFailed, ExitTransfer, "{task} run {run} failed: {why}.\nhint: btrmesh task history {task}"},
 	{CodeRunCancelled, ExitTransfer, "{task} run {run} was cancelled.\nhint: sudo btrmesh task run {task} --wait"},
 	{CodeRunPaused, ExitTransfer, "{task} run {run} is paused at a checkpoint {until}.\n" +

@@ -82,9 +82,10 @@ func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(co
 			next, err := a.RunAt(task.Name, req.Run+1)
 			if err == nil && next.Result == control.ResultFailed {
 				run.Result, run.Reason, run.Error = next.Result, next.Reason, next.Error
+				run.ErrorWithFileNames = next.ErrorWithFileNames
 			}
 		}
-		return run.Result.Final(), send(run)
+		return run.Result.Final(), send(run.WithFileNames(ctx))
 	})
 }
 
@@ -113,13 +114,22 @@ func (a *API) History(ctx context.Context, req control.HistoryRequest) ([]contro
 }
 
 // TaskHistory lists the newest runs of a task, newest first.
-func (a *API) TaskHistory(_ context.Context, req control.HistoryRequest) ([]control.Run, error) {
+func (a *API) TaskHistory(ctx context.Context, req control.HistoryRequest) ([]control.Run, error) {
 	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return nil, err
 	}
 	req.Task, req.Send = t.Name, true
-	return a.localHistory(req)
+	list, err := a.localHistory(req)
+	return withFileNames(ctx, list), err
+}
+
+// withFileNames names the files at which runs failed, if an administrator asks.
+func withFileNames(ctx context.Context, list []control.Run) []control.Run {
+	for i, run := range list {
+		list[i] = run.WithFileNames(ctx)
+	}
+	return list
 }
 
 // ReceiveHistory lists the recent runs into a replica, newest first. It also finds replicas that
@@ -127,7 +137,8 @@ func (a *API) TaskHistory(_ context.Context, req control.HistoryRequest) ([]cont
 func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([]control.Run, error) {
 	r, findErr := a.findReplica(ctx, req.Replica)
 	if findErr == nil {
-		return a.recorded(req, runsInto(r))
+		list, err := a.recorded(req, runsInto(r))
+		return withFileNames(ctx, list), err
 	}
 	if problem.AsError(findErr).Code == problem.CodeAmbiguous {
 		return nil, findErr
@@ -144,7 +155,8 @@ func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([
 	if none != nil {
 		return nil, findErr
 	}
-	return a.recorded(req, state.RunFilter{Side: state.Receive, Peer: one.Peer, Share: one.Share})
+	list, err := a.recorded(req, state.RunFilter{Side: state.Receive, Peer: one.Peer, Share: one.Share})
+	return withFileNames(ctx, list), err
 }
 
 // runsInto selects the runs that wrote to a replica. A run into a vault has only the record of its sender.

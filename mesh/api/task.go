@@ -40,7 +40,7 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	if err != nil {
 		return control.Task{}, err
 	}
-	shown := a.svc.View.Task(t)
+	shown := a.svc.View.Task(t).WithFileNames(ctx)
 	shown.CreatedAt, shown.ReplicaPath = t.Created, t.ReplicaPath
 	if !t.Base.IsZero() && !t.LocalOnly && !inv.Missing(a.svc.Inventory.Task(t)) {
 		shown.Base = t.LastCommitted

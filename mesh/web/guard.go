@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -82,6 +83,11 @@ func (s *Server) sameOrigin(next http.Handler) http.Handler {
 func (s *Server) fromProxiedOrigin(r *http.Request) bool {
 	origin, err := url.Parse(r.Header.Get("Origin"))
 	return err == nil && r.Header.Get("Sec-Fetch-Site") == "" && slices.Contains(s.listedHosts(), origin.Host)
+}
+
+// asAdministrator returns the context of a request that has logged in, with the access that shows the names of files.
+func asAdministrator(r *http.Request) context.Context {
+	return control.WithAccess(r.Context(), control.Change)
 }
 
 // overHTTPS reports whether the browser uses HTTPS, to this server or to a proxy.

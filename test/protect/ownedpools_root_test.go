@@ -5,6 +5,7 @@ package protect
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -100,6 +101,24 @@ func TestRun_NamesUnreadableFile(t *testing.T) {
 	}
 	btrfstest.Corrupt(t, a.Pool, marker)
 	a.Refuses(problem.ExitTransfer, `the file "song" in music cannot be read`, "task", "run", task, "--wait")
+	if shown := a.Must("task", "show", task); !strings.Contains(shown, "file versions music/song") {
+		t.Errorf("an administrator reads:\n%s", shown)
+	}
+	bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
+	a.Must("debug", "bundle", "--output", bundle)
+	archived, err := exec.CommandContext(t.Context(), "tar", "-xzOf", bundle).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for reader, text := range map[string]string{
+		"the bundle": string(archived),
+		"the target": b.Must("history", "--json"),
+		"a member":   b.Must("history", "--all", "--json"),
+	} {
+		if strings.Contains(text, "song") || !strings.Contains(text, "input/output error") {
+			t.Errorf("%s has the name of the file, or lacks the failure:\n%s", reader, text)
+		}
+	}
 }
 
 //test:full

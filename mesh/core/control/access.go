@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"os/user"
+	"strings"
 	"syscall"
 
 	"btrmesh/internal/machine/caller"
@@ -107,4 +108,27 @@ func (o *Operation) redact() {
 	args["found"] = hidden
 	delete(args, "file_hints")
 	o.Error = problem.Explain(o.Error.Code, args)
+}
+
+// WithFileNames returns r with the file that it failed at, if the request of ctx comes from an administrator.
+func (r Run) WithFileNames(ctx context.Context) Run {
+	if r.ErrorWithFileNames != nil && AccessOf(ctx) >= Change {
+		r.Error = r.ErrorWithFileNames
+		r.Reason = strings.TrimSuffix(r.Error.Msg, ".")
+	}
+	return r
+}
+
+// WithFileNames is like [Run.WithFileNames], for the last run of t.
+func (t Task) WithFileNames(ctx context.Context) Task {
+	if t.Last == nil || t.Last.ErrorWithFileNames == nil {
+		return t
+	}
+	last := t.Last.WithFileNames(ctx)
+	if t.Code == last.Error.Code {
+		t.Reason = last.Reason
+		t.Hints = last.Error.Hints
+	}
+	t.Last = &last
+	return t
 }

@@ -62,6 +62,8 @@ type Run struct {
 	Chunks     Chunks `json:"chunks,omitzero"`
 
 	PartOf string `json:"-"` // see Protection
+
+	ErrorWithFileNames *problem.Error `json:"-"` // nil unless Error leaves the name of a file out; see WithFileNames
 }
 
 // SourceMetaBytes returns the bytes that the source sent on the metadata stream.

@@ -96,15 +96,15 @@ func AbortOf(ctx context.Context, err error) (wire.RefusalCode, string) {
 	refusal := (*wire.Refusal)(nil)
 	switch {
 	case errors.As(why, &refusal):
-		return refusal.Code, refusal.Text
+		return refusal.Code, withoutPaths(refusal.Text)
 	case next == state.Cancelled:
 		return wire.Cancelled, "cancelled on the source"
 	case next == state.Paused, errors.Is(why, sendstream.ErrDiverged): // the source restarts a diverged run
-		return wire.Paused, why.Error()
+		return wire.Paused, withoutPaths(why.Error())
 	case errors.As(why, new(*NoCommonError)):
 		return wire.NoParent, why.Error()
 	}
-	return wire.IO, why.Error()
+	return wire.IO, withoutPaths(why.Error())
 }
 
 // Explainer turns the errors of a task into messages for the operator. The target fills it in from
@@ -315,14 +315,6 @@ func RefusalOf(ctx context.Context, err error) *wire.Refusal {
 		return &wire.Refusal{Code: wire.NoParent, Text: err.Error()}
 	}
 	return &wire.Refusal{Code: wire.IO, Text: err.Error()}
-}
-
-// ToldOf explains why a run did not succeed. The result is empty if the run has no error code.
-func ToldOf(rec state.Run) *problem.Error {
-	if rec.Code == "" {
-		return new(problem.Error)
-	}
-	return withStoredText(problem.Explain(rec.Code, rec.Args), rec)
 }
 
 // ReasonOf returns the error message of a run without its final full stop.

@@ -33,12 +33,11 @@ func (svc *Service) Run(rec state.Run) control.Run {
 			shown.BytesPerSecond = new(float64(rec.StreamBytes) / lasted.Seconds())
 		}
 		if rec.Code != "" {
-			shown.Reason, shown.Error = runs.ReasonOf(rec), runs.ToldOf(rec)
-			shown.Error.Exit = problem.ExitTransfer
+			explainFailure(&shown, rec)
 		}
 	case !ok && rec.Side == state.Send && rec.Code != "": // the target failed while committing; the next run settles it
-		shown.Result, shown.Reason, shown.Error = control.ResultFailed, runs.ReasonOf(rec), runs.ToldOf(rec)
-		shown.Error.Exit = problem.ExitTransfer
+		shown.Result = control.ResultFailed
+		explainFailure(&shown, rec)
 	case !ok:
 		shown.Result, shown.Reason = svc.unsettledResult(rec, shown.Peer)
 	default:
@@ -52,6 +51,16 @@ func (svc *Service) Run(rec state.Run) control.Run {
 		}
 	}
 	return shown
+}
+
+func explainFailure(shown *control.Run, rec state.Run) {
+	shown.Reason = runs.ReasonOf(rec)
+	shown.Error = runs.ToldOf(rec)
+	shown.Error.Exit = problem.ExitTransfer
+	if private := runs.ToldWithFileNames(rec); private.Msg != shown.Error.Msg {
+		private.Exit = problem.ExitTransfer
+		shown.ErrorWithFileNames = private
+	}
 }
 
 // limitOf returns the lower of the limits of a run's task and place in bytes per second; 0 means unlimited.
