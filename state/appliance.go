@@ -141,6 +141,8 @@ type Page struct {
 	Listen   string   `cbor:"1,keyasint,omitzero"`  // HOST:PORT or "off"; empty for the default
 	Password Password `cbor:"2,keyasint,omitzero"`  // zero if not set
 	Hosts    []string `cbor:"12,keyasint,omitzero"` // further HOST or HOST:PORT values that browsers may use, in lower case
+	// AnswersAll means that the owner chose Listen, so that clients on other networks may connect too.
+	AnswersAll bool `cbor:"13,keyasint,omitzero"`
 
 	SetupStarted bool     `cbor:"10,keyasint,omitzero"` // the guided set-up was begun and not finished
 	SetupSkipped []string `cbor:"11,keyasint,omitzero"` // names of its steps

@@ -103,6 +103,7 @@ func webCommand() command {
 			help: commandDoc{
 				summary: "Set the address of the web UI, or turn it off",
 				details: "Set a password before you use an address that other machines can reach. " +
+					"Unlike web setup, this accepts clients from every network, also the internet. " +
 					"The command is refused if the configuration file sets web.listen.",
 				examples: []string{"sudo btrmesh web listen 0.0.0.0:8485", "sudo btrmesh web listen off"},
 			},
@@ -175,7 +176,7 @@ func runWebPassword(s *session) error {
 	return ask(s, control.RouteWebPassword, control.SetWebPassword{Password: password}, func(a control.WebAccess) []string {
 		lines := []string{"✓ web UI password set. All sessions were logged out."}
 		if strings.HasPrefix(a.URL, "http:") {
-			lines = append(lines, "  The web UI is local only. To allow remote access: sudo btrmesh web listen 0.0.0.0:8485")
+			lines = append(lines, "  The web UI is local only. To open it to your network: sudo btrmesh web setup")
 		}
 		return lines
 	})

@@ -31,7 +31,7 @@ func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
 	return s.newLink(login.LoginLink)
 }
 
-// SetUp opens the web UI to the network, unless the configuration file sets its address, and creates a one-time link
+// SetUp opens the web UI to nearby clients, unless the configuration file sets its address, and creates a one-time link
 // that asks for a new password. Until a password exists, only a link can log in.
 func (s *Server) SetUp(ctx context.Context, _ control.None) (control.WebLink, error) {
 	if err := s.awaitStart(); err != nil {
@@ -42,7 +42,8 @@ func (s *Server) SetUp(ctx context.Context, _ control.None) (control.WebLink, er
 		return control.WebLink{}, err
 	}
 	if s.Settings.Listen == "" {
-		if _, err := s.moveOrStay(ctx, onNetwork(stored.Listen)); err != nil {
+		address := onNetwork(stored.Listen)
+		if _, err := s.moveOrStay(ctx, address, stored.AnswersAll && address == stored.Listen); err != nil {
 			return control.WebLink{}, err
 		}
 	}

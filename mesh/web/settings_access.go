@@ -112,6 +112,9 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 	return f, nil
 }
 
+// nearbyHosts is the choice of anyHost for nearby clients only.
+const nearbyHosts = "nearby"
+
 func (s *Server) changeListen(r *http.Request) (*form.Form, error) {
 	access, err := s.accessState(r.Context())
 	if err != nil {
@@ -121,7 +124,14 @@ func (s *Server) changeListen(r *http.Request) (*form.Form, error) {
 	if net.ParseIP(host).IsUnspecified() {
 		host = anyHost
 	}
-	hosts := []form.Option{{Value: loopbackHost, Label: "This appliance only"}, {Value: anyHost, Label: "Every network of this appliance"}}
+	if access.OnlyNearby {
+		host = nearbyHosts
+	}
+	hosts := []form.Option{
+		{Value: loopbackHost, Label: "This appliance only"},
+		{Value: nearbyHosts, Label: "Local networks and Tailscale"},
+		{Value: anyHost, Label: "Everywhere, also the internet"},
+	}
 	for _, own := range []string{host, hostName(s.API.Address())} {
 		if own != "" && !slices.ContainsFunc(hosts, func(o form.Option) bool { return o.Value == own }) {
 			hosts = append(hosts, form.Option{Value: own, Label: "Only the address " + own})
@@ -134,26 +144,29 @@ func (s *Server) changeListen(r *http.Request) (*form.Form, error) {
 	}, {
 		Name: "port", Label: "Port", Value: port, Default: defaultPort, Read: form.Into(&port, parsePort),
 	}}
-	address := func() string {
-		if host == off {
-			return off
+	request := func() control.SetWebListen {
+		switch host {
+		case off:
+			return control.SetWebListen{Listen: off}
+		case nearbyHosts:
+			return control.SetWebListen{Listen: net.JoinHostPort(anyHost, port), OnlyNearby: true}
 		}
-		return net.JoinHostPort(host, port)
+		return control.SetWebListen{Listen: net.JoinHostPort(host, port)}
 	}
-	before := net.JoinHostPort(host, port)
+	before := request()
 	return &form.Form{
 		Title: "Change the address of the web UI", Button: "Change address", Fields: fields,
 		Warn: func(context.Context) ([]string, error) {
-			if address() == before {
+			if request() == before {
 				return nil, nil
 			}
-			return s.listenWarnings(address(), access)
+			return s.listenWarnings(request(), access)
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
-			if address() == before {
+			if request() == before {
 				return form.Done("Nothing changed."), nil
 			}
-			return s.moveSoon(ctx, address())
+			return s.moveSoon(ctx, request())
 		},
 	}, nil
 }
@@ -167,7 +180,8 @@ func parsePort(_, text string) (string, error) {
 }
 
 // listenWarnings says who loses access with a new address, and how to get it back.
-func (s *Server) listenWarnings(address string, now shownAccess) ([]string, error) {
+func (s *Server) listenWarnings(req control.SetWebListen, now shownAccess) ([]string, error) {
+	address := req.Listen
 	if address != off && !isLocal(address) && !now.HasPassword {
 		return nil, problem.Errorf(fail.WebPasswordNeeded(address).Code, "the web UI needs a password first. Set one under Access.")
 	}
@@ -175,7 +189,15 @@ func (s *Server) listenWarnings(address string, now shownAccess) ([]string, erro
 		return nil, err
 	}
 	undo := "If you are locked out, run this in a terminal on the appliance: sudo btrmesh web listen " + now.Listen
+	if now.OnlyNearby {
+		undo = "If you are locked out, run this in a terminal on the appliance: sudo btrmesh web setup"
+	}
+	host, _, _ := net.SplitHostPort(address) // checkListen has accepted it
 	switch {
+	case host == anyHost && !req.OnlyNearby:
+		return []string{"Anyone who can reach this appliance gets the login page. The new address is " + s.urlOf(address), undo}, nil
+	case req.OnlyNearby && !now.OnlyNearby && !now.IsLocal:
+		return []string{"This locks out the computers on other networks. The new address is " + s.urlOf(address), undo}, nil
 	case address == off:
 		return []string{"This locks everyone out of the web UI, including you. Copying and alerts continue.", undo}, nil
 	case isLocal(address) && !now.IsLocal:
@@ -185,9 +207,9 @@ func (s *Server) listenWarnings(address string, now shownAccess) ([]string, erro
 }
 
 // moveSoon changes the address in the background, because that ends all requests.
-func (s *Server) moveSoon(ctx context.Context, address string) (form.Outcome, error) {
-	if address != off {
-		s.nextURL.Store(new(s.urlOf(address)))
+func (s *Server) moveSoon(ctx context.Context, req control.SetWebListen) (form.Outcome, error) {
+	if req.Listen != off {
+		s.nextURL.Store(new(s.urlOf(req.Listen)))
 	}
 	move := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		defer s.nextURL.Store(nil)
@@ -196,7 +218,7 @@ func (s *Server) moveSoon(ctx context.Context, address string) (form.Outcome, er
 		case <-ctx.Done():
 			return form.Outcome{}, context.Cause(ctx)
 		}
-		access, err := s.SetListen(ctx, control.SetWebListen{Listen: address})
+		access, err := s.SetListen(ctx, req)
 		return form.Done("The address of the web UI is now %s", cmp.Or(access.URL, off)), err
 	}
 	withoutWaiting, cancel := context.WithCancel(ctx)

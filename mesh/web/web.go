@@ -151,6 +151,9 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 	if err != nil {
 		return nil, fail.Listen(err)
 	}
+	if s.Settings.answersOnlyNearby(set) {
+		l = &nearbyListener{Listener: l, log: s.Log}
+	}
 	l = netutil.LimitListener(l, maxClients) // below TLS: the server needs a *tls.Conn to detect HTTP/2
 	if s.Settings.usesTLS(l.Addr().String()) {
 		l = tls.NewListener(redirectingListener{l, s.allowsHost}, config)
@@ -210,17 +213,17 @@ func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (contr
 	if err := s.checkListen(req.Listen); err != nil {
 		return control.WebAccess{}, err
 	}
-	return s.moveOrStay(ctx, req.Listen)
+	return s.moveOrStay(ctx, req.Listen, !req.OnlyNearby)
 }
 
 // moveOrStay applies a listen address, and returns to the previous one if that fails.
-func (s *Server) moveOrStay(ctx context.Context, address string) (control.WebAccess, error) {
+func (s *Server) moveOrStay(ctx context.Context, address string, answersAll bool) (control.WebAccess, error) {
 	set, err := s.stored()
 	if err != nil {
 		return control.WebAccess{}, err
 	}
-	if err := s.move(ctx, address); err != nil {
-		undoErr := s.move(ctx, set.Listen)
+	if err := s.move(ctx, address, answersAll); err != nil {
+		undoErr := s.move(ctx, set.Listen, set.AnswersAll)
 		if _, explained := errors.AsType[*problem.Error](err); explained && undoErr == nil {
 			return control.WebAccess{}, err
 		}
@@ -250,8 +253,12 @@ func (s *Server) checkListen(address string) error {
 }
 
 // move stores and applies a listen address.
-func (s *Server) move(ctx context.Context, to string) error {
-	if err := s.change(func(p *state.Page) { p.Listen = to }); err != nil {
+func (s *Server) move(ctx context.Context, to string, answersAll bool) error {
+	err := s.change(func(p *state.Page) {
+		p.Listen = to
+		p.AnswersAll = answersAll
+	})
+	if err != nil {
 		return err
 	}
 	return s.restart(ctx)
@@ -282,7 +289,11 @@ func (s *Server) access() (control.WebAccess, error) {
 	case at == "":
 		return control.WebAccess{Listen: off}, nil
 	}
-	access := control.WebAccess{Listen: at, URL: s.urlOf(at)}
+	set, err := s.stored()
+	if err != nil {
+		return control.WebAccess{}, err
+	}
+	access := control.WebAccess{Listen: at, URL: s.urlOf(at), OnlyNearby: s.Settings.answersOnlyNearby(set)}
 	if s.Settings.usesTLS(at) && s.Settings.Certificate == "" {
 		access.Fingerprint = strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(s.Certificate.Certificate[0])), " ", ":")
 	}

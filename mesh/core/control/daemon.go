@@ -51,6 +51,8 @@ type SetWebPassword struct {
 // SetWebListen sets the address of the web UI to HOST:PORT, or disables it with "off".
 type SetWebListen struct {
 	Listen string `json:"listen"`
+	// OnlyNearby makes an address for all networks answer only clients on loopback, private, Tailscale and on-link addresses.
+	OnlyNearby bool `json:"only_nearby,omitempty"`
 }
 
 // WebAccess describes how to reach the web UI.
@@ -58,4 +60,5 @@ type WebAccess struct {
 	Listen      string `json:"listen"`                // or "off"
 	URL         string `json:"url,omitempty"`         // empty if the web UI is off
 	Fingerprint string `json:"fingerprint,omitempty"` // SHA-256 of the self-signed certificate, if it is in use
+	OnlyNearby  bool   `json:"only_nearby,omitempty"` // see SetWebListen
 }

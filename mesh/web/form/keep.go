@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"btrmesh/mesh/core/input"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
 )
