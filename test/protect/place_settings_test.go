@@ -131,7 +131,6 @@ func TestRecover_RestoresTheSettingsOfPlaces(t *testing.T) {
 		a.WantSynced()
 		time.Sleep(5 * time.Minute) // for the reports
 		a.Reinstall()
-		a.Start()
 		a.SucceedItself(f.Nodes[1])
 		a.NewShare("later", nil)
 		time.Sleep(time.Minute)
