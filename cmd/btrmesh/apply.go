@@ -26,7 +26,7 @@ func exportCommand() command {
 			return s.print(a.Value)
 		},
 		help: commandDoc{
-			summary:  "Print the policies, tasks, grants and trusted holders as TOML",
+			summary:  "Print all settings, apart from secrets, as TOML",
 			examples: []string{"btrmesh export"},
 		},
 	}.command()
@@ -36,7 +36,7 @@ func applyCommand() command {
 	return leaf{
 		name: "apply", args: []string{"FILE"}, dry: true, long: true, run: runApply,
 		help: commandDoc{
-			summary:  "Add or change policies, tasks, grants and trust from a TOML file",
+			summary:  "Add or change policies, tasks, grants and other settings from a TOML file",
 			details:  "FILE has the format of btrmesh export, or is - for stdin. It never asks, so use --dry-run to see what shorter rules delete.",
 			examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
 		},

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/api/services"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/commands/manifest"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -49,6 +50,8 @@ type Engine struct {
 type API struct {
 	Engine
 	Memory memory
+	// MoreOptions are the settings of the layers above that export and apply cover. Set it before the first request.
+	MoreOptions []manifest.Option
 
 	svc *services.Set
 }

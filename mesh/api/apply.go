@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/certs"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/manifest"
@@ -16,12 +17,12 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-// Export returns the policies, tasks, grants and holders of this appliance as TOML.
+// Export returns the settings of this appliance as TOML, without secrets.
 func (a *API) Export(ctx context.Context, _ control.None) (string, error) {
 	if err := a.svc.Tasks.FollowPatterns(ctx); err != nil { // a share may just have been renamed
 		a.Log.Warn("paths of patterns not updated", "err", err)
 	}
-	return a.svc.Apply.Export()
+	return a.svc.Apply.Export(ctx, a.options())
 }
 
 // Apply validates a whole document and then makes the changes that it describes. It leaves alone the
@@ -44,7 +45,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 		m.Warnings = append(m.Warnings, a.keysWarnings(ctx, ends, pool, localOnly)...)
 		return ends, err
 	}
-	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: resolveEnds, Targets: a.resolveTargets}
+	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: resolveEnds, Targets: a.resolveTargets, Options: a.options()}
 	result, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
 	if partial, ok := errors.AsType[*manifest.PartialError](err); ok {
 		done := quantity.Count(int64(partial.Done), "earlier change")
@@ -59,6 +60,10 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 		applied.Warnings = append(applied.Warnings,
 			fmt.Sprintf("line %d: ignored, because policy %s has no such copy of %.64q; apply the file again once it has",
 				table.Line, table.Policy, table.Share))
+	}
+	for _, table := range result.Absent {
+		applied.Warnings = append(applied.Warnings,
+			fmt.Sprintf("line %d: ignored, because there is no %s %.64q; apply the file again once there is", table.Line, table.Kind, table.Name))
 	}
 	for _, table := range result.Strangers {
 		applied.Warnings = append(applied.Warnings,
@@ -81,6 +86,8 @@ func (a *API) describeApplied(c manifest.Change, account loss.Account) control.F
 		return control.Fact{Name: "grant " + c.Grant.PoolName + " " + shown.Appliance, Text: new(say.Style).Terms(&shown)}
 	case c.Holder != nil:
 		return control.Fact{Name: "appliance " + a.Peers.NameOf(c.Holder.Appliance), Text: holderActions[c.Holder.Action]}
+	case c.Option != nil:
+		return a.describeAppliedOption(*c.Option)
 	case c.Place != nil:
 		return control.Fact{Name: "place " + a.svc.View.Target(c.Place.Place), Text: "edit" + a.describePruning(c.Place.Edits, account)}
 	case c.Task != nil:
@@ -88,6 +95,14 @@ func (a *API) describeApplied(c manifest.Change, account loss.Account) control.F
 	default:
 		return control.Fact{Name: "policy " + c.Policy.Name, Text: a.describeAppliedPolicy(*c.Policy, account)}
 	}
+}
+
+func (a *API) describeAppliedOption(c manifest.OptionChange) control.Fact {
+	if id, err := certs.ParseID(c.Name); err == nil && c.Kind == manifest.OfMember {
+		c.Name = a.Peers.NameOf(id)
+	}
+	text := c.Key + " " + c.Old + " → " + c.New
+	return control.Fact{Name: string(c.Kind) + say.Prefixed(" ", c.Name), Text: strings.ReplaceAll(text, "\n", ", ")}
 }
 
 var holderActions = map[manifest.HolderAction]string{

@@ -183,7 +183,7 @@ func (a *API) Site(context.Context, control.None) (control.Site, error) {
 // SetSite names the location of this appliance.
 func (a *API) SetSite(_ context.Context, req control.Site) (control.Site, error) {
 	site := parse.Normalize(req.Site)
-	if err := a.svc.Roster.SetSite(site); err != nil {
+	if err := a.svc.Roster.SetSite(site, false); err != nil {
 		return control.Site{}, err
 	}
 	return control.Site{Site: site}, nil

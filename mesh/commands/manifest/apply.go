@@ -50,6 +50,7 @@ type Names struct {
 	OtherPeer func(given string) (state.Peer, error)
 	Ends      func(ctx context.Context, share, to, pool string, localOnly bool) (tasks.Ends, error)
 	Targets   func(given []string) ([]state.PolicyTarget, error)
+	Options   []Option // those of a member go by its ID
 }
 
 // Change is the effect of one table. Exactly one field is set.
@@ -59,6 +60,7 @@ type Change struct {
 	Policy *PolicyChange
 	Place  *policy.PlaceChange
 	Holder *HolderChange
+	Option *OptionChange
 }
 
 // Result is the effect of a manifest.
@@ -66,6 +68,7 @@ type Result struct {
 	Changes   []Change
 	Strangers []Appliance // the tables that were ignored, because no other member has their ID
 	Unmatched []Exception // the tables that were ignored, because their policy has no such copy
+	Absent    []Options   // the tables that were ignored, because their object does not exist
 	Loss      loss.Account
 }
 
@@ -85,8 +88,12 @@ type PartialError struct {
 func (e *PartialError) Error() string { return e.Err.Error() }
 func (e *PartialError) Unwrap() error { return e.Err }
 
-// Export returns the policies, tasks, grants and holders of this appliance as TOML.
-func (svc *Service) Export() (string, error) {
+// Export returns the settings of this appliance as TOML.
+func (svc *Service) Export(ctx context.Context, options []Option) (string, error) {
+	values, err := readOptions(ctx, options)
+	if err != nil {
+		return "", err
+	}
 	u, err := state.Read(svc.Store, inventory.ReadUsage)
 	if err != nil {
 		return "", fmt.Errorf("read tasks and grants: %w", err)
@@ -105,7 +112,8 @@ func (svc *Service) Export() (string, error) {
 		return "", fmt.Errorf("read places: %w", err)
 	}
 	places = seq.Filter(places, func(p state.Place) bool { return p.ID.Appliance == svc.Me || svc.Members.Has(p.ID.Appliance) })
-	return Format(Stored{Policies: policies, Tasks: u.Tasks, Places: places, Grants: grants, Members: members}, svc.Peers.NameOf)
+	stored := Stored{Policies: policies, Tasks: u.Tasks, Places: places, Grants: grants, Members: members, options: values}
+	return Format(stored, svc.Peers.NameOf)
 }
 
 // Apply validates a whole manifest and then makes the changes that it describes. It leaves alone the
@@ -138,5 +146,5 @@ func (svc *Service) Apply(ctx context.Context, m Manifest, names Names, dry bool
 	if err != nil {
 		return Result{}, &PartialError{Done: len(changes), Err: err}
 	}
-	return Result{Changes: changes, Strangers: p.strangers, Unmatched: unmatched, Loss: account}, nil
+	return Result{Changes: changes, Strangers: p.strangers, Unmatched: unmatched, Absent: p.absent, Loss: account}, nil
 }

@@ -53,6 +53,8 @@ type Stored struct {
 	Places   []state.Place
 	Grants   []state.Grant
 	Members  map[certs.ID]policy.Standing
+
+	options optionValues
 }
 
 // Format returns the document for the stored state. It omits archived tasks and recovered ones that wait for trust. Of the
@@ -91,7 +93,9 @@ func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 	byName := func(a, b certs.ID) int { return cmp.Or(cmp.Compare(nameOf(a), nameOf(b)), a.Compare(b)) }
 	for _, id := range slices.SortedFunc(maps.Keys(members), byName) {
 		d.appliance(id, nameOf(id), members[id])
+		d.options(stored.options, OfMember, id.String())
 	}
+	d.optionTables(stored.options)
 	var directives string
 	if d.omitsAway {
 		directives += awayOffDirective + "\n"

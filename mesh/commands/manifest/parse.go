@@ -1,10 +1,11 @@
-// Package manifest exports the policies, tasks, grants and holders of an appliance as a TOML document, and applies such a
-// document. Keys and values are those of the corresponding flags.
+// Package manifest exports the settings of an appliance as a TOML document, and applies such a document. It has no secrets.
+// Keys and values are those of the corresponding flags.
 package manifest
 
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"btrmesh/certs"
@@ -26,6 +27,7 @@ type Manifest struct {
 	Places     []Place
 	Exceptions []Exception
 	Appliances []Appliance
+	Options    []Options
 	Warnings   []string // about values that are likely mistakes
 }
 
@@ -37,6 +39,8 @@ type Appliance struct {
 	Trusted   *bool    // nil if not given
 	Drained   *bool    // nil if not given
 	Recovered bool     // policies name it only because a recovery did, which implies no trust
+
+	options []field
 }
 
 // Grant is a [[grant]] table.
@@ -95,7 +99,11 @@ func Parse(text string) (Manifest, error) {
 			m.Appliances = append(m.Appliances, Appliance{Line: t.line})
 			set = m.Appliances[len(m.Appliances)-1].set
 		default:
-			return m, At(t.line, problem.Usage("unknown table %.40q.", t.kind).Fact(expectedTables))
+			if !slices.Contains(optionKinds, Kind(t.kind)) {
+				return m, At(t.line, problem.Usage("unknown table %.40q.", t.kind).Fact(expectedTables))
+			}
+			m.Options = append(m.Options, Options{Line: t.line, Kind: Kind(t.kind)})
+			set = m.Options[len(m.Options)-1].set
 		}
 		for _, f := range t.fields {
 			if err := set(f); err != nil {
@@ -191,7 +199,7 @@ func (a *Appliance) set(f field) (err error) {
 	case "recovered":
 		a.Recovered, err = f.boolean()
 	default:
-		err = f.unknown()
+		a.options = append(a.options, f)
 	}
 	return err
 }

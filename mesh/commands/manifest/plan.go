@@ -3,6 +3,7 @@ package manifest
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
@@ -48,6 +49,9 @@ type planner struct {
 	policies   []Policy // see withTablesFor
 	exceptions []Exception
 
+	options optionValues // in the order of names.Options
+	absent  []Options
+
 	listsHolders bool       // the manifest has [[appliance]] tables, so its policies accept no others
 	unconfirmed  []certs.ID // of those with the key recovered
 	strangers    []Appliance
@@ -70,6 +74,15 @@ func (p *planner) plan(ctx context.Context, m Manifest) error {
 	}
 	for _, h := range holders {
 		p.restrict(ctx, h)
+	}
+	tables := slices.Clone(m.Options) // limits and addresses apply to the first runs
+	for _, h := range holders {
+		tables = append(tables, Options{Line: h.Line, Kind: OfMember, Name: h.ID.String(), fields: h.options})
+	}
+	for _, table := range tables {
+		if err := p.planOptions(ctx, table); err != nil {
+			return err
+		}
 	}
 	for _, g := range m.Grants {
 		if err := p.add(g.Line, func() (step, error) { return p.planGrant(ctx, g) }); err != nil {
@@ -107,6 +120,9 @@ func (p *planner) edits() []snapshots.Edit {
 // readState reads once what all tables are compared with.
 func (p *planner) readState(ctx context.Context) (err error) {
 	if p.preview, err = p.Policies.Preview(ctx); err != nil {
+		return err
+	}
+	if p.options, err = readOptions(ctx, p.names.Options); err != nil {
 		return err
 	}
 	u, err := state.Read(p.Store, inventory.ReadUsage)

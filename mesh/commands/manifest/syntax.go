@@ -78,7 +78,7 @@ func readTables(text string) ([]table, error) {
 	return tables, nil
 }
 
-const expectedTables = "the file consists of [[policy]], [[place]], [[exception]], [[task]], [[grant]] and [[appliance]] tables"
+const expectedTables = "the file consists of tables such as [[policy]], [[task]] and [[grant]], as btrmesh export prints them"
 
 // add gives t its fields, in their order. below has the lines after its header. Keys are case-insensitive, and
 // may have underscores for dashes.

@@ -42,7 +42,9 @@ func (w wish) names(t state.Task) bool {
 }
 
 // namesPolicy reports whether the request concerns the copies of a policy. With places, it concerns those of any.
-func (w wish) namesPolicy(name string) bool { return w.Name == "" || w.Name == name || len(w.Targets) > 0 }
+func (w wish) namesPolicy(name string) bool {
+	return w.Name == "" || w.Name == name || len(w.Targets) > 0
+}
 
 // patterns returns the patterns that select the requested shares, or nil for all.
 func (w wish) patterns() []string {

@@ -36,11 +36,11 @@ func (svc *Service) Rename(name string, dry bool) error {
 }
 
 // SetSite names the location of this appliance.
-func (svc *Service) SetSite(site string) error {
+func (svc *Service) SetSite(site string, dry bool) error {
 	if len(site) > maxSiteBytes {
 		return problem.Usage("the name of a site has at most %d bytes.", maxSiteBytes)
 	}
-	return svc.Store.Update(func(tx *state.Tx) error {
+	return svc.Store.Change(dry, func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) { me.Site = site })
 	})
 }
@@ -50,7 +50,7 @@ type PeerChange struct{ Old, New state.Peer }
 
 // ChangeAddress adds or removes a manually configured address of a peer. The address has a port.
 func (svc *Service) ChangeAddress(peer state.Peer, address string, remove, dry bool) (PeerChange, error) {
-	change, err := svc.changePeer(peer, dry, func(p *state.Peer) error {
+	return svc.changeAddresses(peer, dry, func(p *state.Peer) error {
 		at := slices.Index(p.SetByHand, address)
 		switch {
 		case remove && at < 0:
@@ -64,6 +64,19 @@ func (svc *Service) ChangeAddress(peer state.Peer, address string, remove, dry b
 		}
 		return nil
 	})
+}
+
+// SetAddresses replaces the manually configured addresses of a peer.
+func (svc *Service) SetAddresses(peer state.Peer, addresses []string, dry bool) error {
+	_, err := svc.changeAddresses(peer, dry, func(p *state.Peer) error {
+		p.SetByHand = addresses
+		return nil
+	})
+	return err
+}
+
+func (svc *Service) changeAddresses(peer state.Peer, dry bool, set func(*state.Peer) error) (PeerChange, error) {
+	change, err := svc.changePeer(peer, dry, set)
 	if err != nil {
 		return PeerChange{}, err
 	}
