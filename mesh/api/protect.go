@@ -86,7 +86,8 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Uncopied = append(shown.Uncopied, v.Problem+"; for the next step: btrmesh status")
 	}
 	shown.OtherCopies = slices.Concat(disks.others, asSentences(sameNames))
-	if !done.OfCopies || done.Created {
+	hasOtherHistory := func(d policy.Deviation) bool { return d.KeepTarget != done.Settings.KeepTarget }
+	if (!done.OfCopies || done.Created) && !slices.ContainsFunc(done.Deviations, hasOtherHistory) {
 		shown.HistorySeconds = a.historySeconds(done.Settings)
 	}
 	switch {

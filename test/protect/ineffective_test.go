@@ -28,7 +28,9 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 		want("", control.SetPolicy{Exclude: []string{"docs/apps/cache", "tank:ph*", "photos/raw/"}})
 
 		a.Set("docs-nas-b", `{"every_seconds":900}`)
-		want("docs-nas-b", control.SetPolicy{Name: "everything", Set: task.Patch{EverySeconds: new(int64(300))}})
+		edited, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "everything", Set: task.Patch{EverySeconds: new(int64(300))}})
+		a.Check(err)
+		wantWords(t, strings.Join(edited.Caveats, "\n"), "keep their own settings", "docs-nas-b")
 		want("", control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(300))}})
 		if got := a.Shown("docs-nas-b").EverySeconds; got != 300 {
 			t.Errorf("docs still runs every %d seconds", got)

@@ -1,11 +1,13 @@
 package protect
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
@@ -79,7 +81,12 @@ func TestProtect_KeepsTheLongerHistoryOfAPlace(t *testing.T) {
 	withHolders(t, func(_ *meshtest.Cluster, a *meshtest.Member) {
 		a.MustProtect(control.SetPolicy{Copies: 2})
 		a.MustProtect(control.SetPolicy{To: []string{"nas-c"}, Set: task.Patch{KeepTarget: new("5y")}})
-		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("5"), WhenFull: new(task.Thin)}})
+		done := a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("5"), WhenFull: new(task.Thin)}})
+		facts := say.Style{}.Protected(done)
+		wantWords(t, strings.Join(say.Texts(facts), "\n"), "→ 5 snapshots", "photos keeps its own 5 years, and is not thinned")
+		if done.HistorySeconds != nil || slices.ContainsFunc(facts, func(f control.Fact) bool { return f.Name == "keep" }) {
+			t.Errorf("the result describes the policy instead of the copies: %v", facts)
+		}
 		a.NewShare("later", nil)
 		time.Sleep(time.Minute)
 		for _, share := range []string{"photos", "later"} {
@@ -135,6 +142,6 @@ func TestRecover_RestoresTheSettingsOfPlaces(t *testing.T) {
 		a.NewShare("later", nil)
 		time.Sleep(time.Minute)
 		wantEvery(a, 3600, "photos-nas-b", "later-nas-b")
-		wantEvery(a, 300, "photos-nas-c")
+		wantWords(t, exceptionsOf(a, "everything"), "all shares → nas-b:tank: frequency 1h")
 	})
 }

@@ -66,9 +66,12 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	return s.forOwner(facts, p.History)
 }
 
-// OnlyEditsCopies reports whether a description of the policy would misstate p, because it has changed existing copies
-// that the policy does not have, or only some that it has.
-func OnlyEditsCopies(p control.Protected) bool { return p.OfCopies && !p.Created && len(p.Placed) == 0 }
+// OnlyEditsCopies reports whether p adds nothing, and changes the settings of existing copies. A description of the policy would
+// bury that, or misstate it.
+func OnlyEditsCopies(p control.Protected) bool {
+	editsSettings := slices.ContainsFunc(byPlace(p.History), func(at placeChanges) bool { return len(at.edits()) > 0 })
+	return (p.OfCopies || editsSettings) && !p.Created && len(p.Placed) == 0
+}
 
 // Uncopied lists the data that a policy cannot copy.
 func Uncopied(p control.Protected) (facts []control.Fact) {
