@@ -19,6 +19,8 @@ type Policy struct {
 	Settings     task.Settings  `cbor:"7,keyasint,omitzero" json:"settings,omitzero"`      // of its copies; see task.Derive
 	Disabled     bool           `cbor:"8,keyasint,omitzero" json:"disabled,omitzero"`
 
+	Scope PolicyScope `cbor:"9,keyasint,omitzero" json:"scope,omitzero"`
+
 	// Recovered means that a holder reported the policy to a recovery, so the version in a vault may replace it.
 	Recovered bool `cbor:"20,keyasint,omitzero" json:"-"`
 

@@ -121,8 +121,8 @@ func applianceCommand() command {
 			flags: []cli.Flag{flagUndo.define("withdraw the trust, and stop the tasks that policies chose for it")},
 			help: commandDoc{
 				summary: "Let policies put copies of local shares on an appliance",
-				details: "Its administrator can read those copies. An appliance is already trusted if this one paired with it, if a task or " +
-					"policy names it, or if it had granted a pool when a policy with --copies was added or edited.",
+				details: "Its administrator can read those copies. An appliance is already trusted if this one paired with it, or if a task or " +
+					"policy names it.",
 				examples: []string{"sudo btrmesh appliance trust nas-c", "sudo btrmesh appliance trust nas-c --undo"},
 			},
 		},

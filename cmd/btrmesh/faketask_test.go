@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"btrmesh/internal/problem"
@@ -375,7 +376,7 @@ func (f *fake) history(_ context.Context, r control.HistoryRequest) ([]control.R
 // editPolicy archives one task for each excluded share.
 func (f *fake) editPolicy(_ context.Context, r control.SetPolicy) (control.PolicyChange, error) {
 	change := control.PolicyChange{Policy: control.Policy{Name: r.Name}}
-	for _, share := range r.Exclude {
+	for _, share := range slices.Concat(r.Exclude, r.Add.Exclude) {
 		change.Archived = append(change.Archived, share+"-nas-b")
 	}
 	return change, nil

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	flagIgnore     listFlag = "ignore"
-	flagIgnoreFrom listFlag = "ignore-from"
+	flagIgnore       listFlag = "ignore"
+	flagIgnoreFrom   listFlag = "ignore-from"
+	flagRemoveIgnore listFlag = "remove-ignore"
 )
 
 // loadIgnoreFiles turns the lines of each --ignore-from into further values of --ignore. It reads each file once, because

@@ -18,6 +18,10 @@ const (
 	flagRecursive boolFlag = "recursive"
 	flagExclude   listFlag = "exclude"
 	flagTargets   listFlag = "to"
+
+	flagRemoveShare   listFlag = "remove-share"
+	flagRemoveExclude listFlag = "remove-exclude"
+	flagRemoveTarget  listFlag = "remove-to"
 )
 
 var (
@@ -52,11 +56,15 @@ func policyCommand() command {
 			},
 		},
 		leaf{
-			name: "edit", args: one, flags: policyFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyEdit,
+			name: "edit", args: one, flags: policyEditFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyEdit,
 			help: commandDoc{
-				summary:  "Change a policy and its tasks",
-				details:  "Tasks that it no longer needs for a share or named target are archived.",
-				examples: []string{"sudo btrmesh policy edit everything --exclude scratch"},
+				summary: "Change a policy and its tasks",
+				details: "--share, --exclude, --to and --ignore add to their lists, and each has a flag that removes an entry. " +
+					"Tasks that it no longer needs for a share or named target are archived.",
+				examples: []string{
+					"sudo btrmesh policy edit everything --exclude scratch",
+					"sudo btrmesh policy edit everything --to nas-c --remove-to nas-b",
+				},
 			},
 		},
 		leaf{
@@ -95,13 +103,34 @@ func policyFlags() []cli.Flag {
 	}, settingFlags()...)
 }
 
+func policyEditFlags() []cli.Flag {
+	return append(policyFlags(),
+		flagRemoveShare.define("remove `GLOB` from the selected shares (repeatable)"),
+		flagRemoveExclude.define("remove `GLOB` from the exclusions, so that its shares are copied (repeatable)"),
+		flagRemoveTarget.define("stop copying to `PLACE` (repeatable)"))
+}
+
+// policyEdit returns a request that adds to the lists of a policy. Only "--exclude off" states a whole list.
+func (s *session) policyEdit(dry control.Dry) control.SetPolicy {
+	req := s.policyRequest(dry)
+	req.Add = control.PolicyEntries{Shares: req.Shares, To: req.To}
+	req.Remove = control.PolicyEntries{Shares: s.many(flagRemoveShare), Exclude: s.many(flagRemoveExclude), To: s.many(flagRemoveTarget)}
+	req.Shares = nil
+	req.To = nil
+	if !slices.Contains(s.many(flagExclude), off) {
+		req.Add.Exclude = req.Exclude
+		req.Exclude = nil
+	}
+	return req
+}
+
 func (s *session) policyRequest(dry control.Dry) control.SetPolicy {
 	req := control.SetPolicy{
 		Name: s.arg(0), All: s.has(flagAll), Shares: s.many(flagShares), To: s.many(flagTargets), Copies: s.number(flagCopies),
 		ReplaceAfterSeconds: flagReplaceAfter.optional(s.line), Set: s.settingsPatch(), Dry: dry,
 	}
 	if s.given(flagExclude) {
-		req.Exclude = slices.DeleteFunc(s.many(flagExclude), func(pattern string) bool { return pattern == off })
+		req.Exclude = slices.DeleteFunc(slices.Clone(s.many(flagExclude)), func(pattern string) bool { return pattern == off })
 	}
 	return req
 }
@@ -126,9 +155,9 @@ func runPolicyAdd(s *session) error {
 
 func runPolicyEdit(s *session) error {
 	if !s.interactive() {
-		return ask(s, control.RoutePolicyEdit, s.policyRequest(s.dry), s.policyLines("changed"))
+		return ask(s, control.RoutePolicyEdit, s.policyEdit(s.dry), s.policyLines("changed"))
 	}
-	return askConfirmed(s, control.RoutePolicyEdit, s.policyRequest, func(c control.PolicyChange) error {
+	return askConfirmed(s, control.RoutePolicyEdit, s.policyEdit, func(c control.PolicyChange) error {
 		losses := say.PolicyLosses(c)
 		if len(losses) == 0 {
 			return nil
@@ -179,7 +208,7 @@ func runPolicyShow(s *session) error {
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}
-		facts = slices.Concat(facts, s.Exceptions(p), s.Holders(p, nil), say.Shortages(p.Selected), say.Warnings(p.Warnings), say.Skipped(p))
+		facts = slices.Concat(facts, s.Exceptions(p), s.Holders(p), say.Shortages(p.Selected), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
 		first := fmt.Sprintf("%s   %s → %s   %s   %s",
 			p.Name, say.Selection(p), s.Targets(p), say.Schedule(p.TaskSettings), s.policyState(p))

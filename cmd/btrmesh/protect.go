@@ -21,8 +21,8 @@ func protectCommand() command {
 			details: "It creates or extends a policy. A new one keeps one copy every 5 minutes, and an existing one keeps " +
 				"the settings that you omit. A setting changes only the existing copies of the named shares in the named places, " +
 				"and adds copies only for a named share or place that has none. On a terminal it shows a preview and asks first. " +
-				"Here --to also takes the mount point of a disk. A btrfs disk is used as a pool, and any other gets a vault with hourly copies, " +
-				"for which a script needs --yes. Such a disk may be unplugged for 14 days, unless you give --away.",
+				"Here --to also takes the mount point of a disk. It gets an encrypted vault with hourly copies, for which a script needs --yes. " +
+				"Only a btrfs disk that has replicas or is itself encrypted is used as a pool. Such a disk may be unplugged for 14 days, unless you give --away.",
 			examples: []string{
 				"sudo btrmesh protect",
 				"sudo btrmesh protect photos documents --copies 2",
@@ -54,7 +54,7 @@ func runProtect(s *session) error {
 		createsVault := slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Created })
 		switch {
 		case !s.interactive() && createsVault:
-			e := fail.NeedsYes(s.line.Command.Name).Fact("the disk does not have btrfs, so it would get an encrypted vault")
+			e := fail.NeedsYes(s.line.Command.Name).Fact("the disk would get an encrypted vault")
 			e.Facts = append(e.Facts, p.OtherCopies...)
 			return e
 		case !s.interactive() || p.Unchanged:

@@ -31,25 +31,27 @@ func settingFlags() []cli.Flag {
 			flags = append(flags, boolFlag(in.Name).define(in.Usage()))
 		}
 	}
-	return append(flags, flagIgnoreFrom.define("add the patterns in `FILE`, one per line, to --ignore"))
+	remove := flagRemoveIgnore.define("remove `PATTERN` from those of --ignore (repeatable)")
+	remove.KeepSpace = true
+	return append(flags, flagIgnoreFrom.define("add the patterns in `FILE`, one per line, to --ignore"), remove)
 }
 
 // readSettingFlags parses the settingFlags that were given.
 func readSettingFlags(c *cli.Context) (task.Patch, error) {
 	var patch task.Patch
 	for _, field := range setting.Inputs() {
-		if !c.IsSet(field.Name) {
+		if !c.IsSet(field.Name) || field.Name == setting.Ignore.Name {
 			continue
 		}
-		text := c.String(field.Name)
-		if field.Form == setting.List {
-			text = strings.Join(c.StringSlice(field.Name), "\n")
-		}
-		if err := field.Read(&patch, "--"+field.Name, text); err != nil {
+		if err := field.Read(&patch, "--"+field.Name, c.String(field.Name)); err != nil {
 			return patch, err
 		}
 	}
-	return patch, nil
+	if !c.IsSet(flagIgnore.name()) && !c.IsSet(flagRemoveIgnore.name()) {
+		return patch, nil
+	}
+	err := setting.EditIgnore(&patch, c.StringSlice(flagIgnore.name()), c.StringSlice(flagRemoveIgnore.name()))
+	return patch, err
 }
 
 func checkSettingFlags(c *cli.Context) error {

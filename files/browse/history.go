@@ -165,7 +165,7 @@ func newestFirst(a, b *snapshot) int { return cmp.Compare(a.age, b.age) }
 // withHistory calls use with the history of a path, and then reports the gaps in it.
 func withHistory[T any](ctx context.Context, b *Browser, given, cwd string, use func(*history) (T, error)) (T, error) {
 	var none T
-	places, err := b.resolve(given, cwd)
+	places, err := b.resolveAnyForm(ctx, given, cwd)
 	if err != nil {
 		return none, err
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"unicode"
 )
 
 // The file that marks a directory as a cache, and its first bytes. See https://bford.info/cachedir/.
@@ -21,10 +22,18 @@ type Filter struct {
 	Patterns Patterns `json:"patterns,omitempty"`
 	Caches   bool     `json:"caches,omitempty"` // the entries beside a CacheTag
 	Part     string   `json:"part,omitempty"`   // the path of the subvolume in its share; empty for the share itself
+	// Bytewise marks the filter of a snapshot whose patterns matched only one Unicode form of a name.
+	Bytewise bool `json:"-"`
 }
 
 // IsZero reports whether f leaves out nothing.
 func (f Filter) IsZero() bool { return f.Patterns == "" && !f.Caches }
+
+// composes reports whether f compares names and patterns in their composed form. That matters only for a pattern with an
+// accent, or with a wildcard that counts characters.
+func (f Filter) composes() bool {
+	return !f.Bytewise && strings.ContainsFunc(string(f.Patterns), func(r rune) bool { return r > unicode.MaxASCII || r == '?' || r == '[' })
+}
 
 // HonoursTagIn reports whether a CacheTag counts in a directory of the subvolume. Any client can write one, so it never
 // leaves out a whole share.

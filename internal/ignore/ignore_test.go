@@ -2,6 +2,7 @@ package ignore
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -80,6 +81,37 @@ func TestReadFile_RefusesBadInput(t *testing.T) {
 	} {
 		if got, err := ReadFile(strings.NewReader(content)); err == nil {
 			t.Errorf("%.20q has the patterns %.20q, want an error", content, got)
+		}
+	}
+}
+
+func TestFilter_MatchesBothUnicodeForms(t *testing.T) {
+	const composed, decomposed = "Vid\u00e9os", "Vide\u0301os"
+	for _, pattern := range []Patterns{composed, decomposed, "Vid?os", "*d\u00e9*", "/" + composed} {
+		for _, name := range []string{composed, decomposed} {
+			if !(Filter{Patterns: pattern}).Top().At(name).IsIgnored() {
+				t.Errorf("%+q does not match %+q", pattern, name)
+			}
+			if (Filter{Patterns: "*\n!" + pattern}).Top().At(name).IsIgnored() {
+				t.Errorf("the exception %+q does not keep %+q", pattern, name)
+			}
+		}
+	}
+}
+
+func TestFilter_OfAnEarlierSnapshotKeepsItsMeaning(t *testing.T) {
+	today := Filter{Patterns: "*\n!caf\u00e9"}
+	written, err := json.Marshal(today)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, isIgnored := range map[string]bool{`{"patterns":"*\n!caf\u00e9"}`: true, string(written): false} {
+		var read Filter
+		if err := json.Unmarshal([]byte(text), &read); err != nil {
+			t.Fatal(err)
+		}
+		if got := read.Top().At("cafe\u0301").IsIgnored(); got != isIgnored || (read == today) == isIgnored {
+			t.Errorf("%s is read as %+v, for which IsIgnored is %t", text, read, got)
 		}
 	}
 }

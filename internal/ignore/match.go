@@ -3,6 +3,8 @@ package ignore
 import (
 	"path"
 	"strings"
+
+	"btrmesh/internal/spelling"
 )
 
 // anyDepth is the element of a pattern that matches any number of names.
@@ -26,12 +28,16 @@ type Cursor struct {
 	elements []element
 	open     []int    // the elements that the next name may match, ascending
 	decisive *element // of the last pattern that has matched
+	composes bool     // names are compared in their composed form
 }
 
 // Top returns the cursor at the top directory of the subvolume.
 func (f Filter) Top() Cursor {
-	var c Cursor
+	c := Cursor{composes: f.composes()}
 	for i, pattern := range f.Patterns.List() {
+		if c.composes {
+			pattern = spelling.Compose(pattern)
+		}
 		body, isException := strings.CutPrefix(pattern, "!")
 		first := len(c.elements)
 		for _, glob := range globsOf(body) {
@@ -75,7 +81,10 @@ func (c Cursor) Step(name string) Cursor {
 	if c.IsIgnored() || len(c.open) == 0 {
 		return c
 	}
-	next := Cursor{elements: c.elements, decisive: c.decisive, open: make([]int, 0, len(c.open))}
+	if c.composes {
+		name = spelling.Compose(name)
+	}
+	next := Cursor{elements: c.elements, decisive: c.decisive, composes: c.composes, open: make([]int, 0, len(c.open))}
 	for _, i := range c.open {
 		switch e := &c.elements[i]; {
 		case e.glob == anyDepth:

@@ -112,11 +112,13 @@ type filterFields Filter
 type storedFilter struct {
 	filterFields
 	Packed string `json:"packed,omitempty"` // replaces Patterns, which is then Unknown
+	// AnyForm is the result of composes. Releases up to 1.3.0 compared bytes, and did not write it.
+	AnyForm bool `json:"any_form,omitempty"`
 }
 
 // MarshalJSON packs a long list.
 func (f Filter) MarshalJSON() ([]byte, error) {
-	stored := storedFilter{filterFields: filterFields(f)}
+	stored := storedFilter{filterFields: filterFields(f), AnyForm: f.composes()}
 	if !f.Patterns.IsLong() {
 		return json.Marshal(stored)
 	}
@@ -136,16 +138,16 @@ func (f *Filter) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	*f = Filter(stored.filterFields)
-	if stored.Packed == "" {
-		return nil
+	if stored.Packed != "" {
+		patterns, err := unpack(stored.Packed)
+		if errors.Is(err, errPackedVersion) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		f.Patterns = patterns
 	}
-	patterns, err := unpack(stored.Packed)
-	if errors.Is(err, errPackedVersion) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	f.Patterns = patterns
+	f.Bytewise = f.composes() && !stored.AnyForm
 	return nil
 }

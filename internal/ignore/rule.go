@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"btrmesh/internal/spelling"
 )
 
 // Rule is one pattern, for code that relates its path to the directories of a machine.
@@ -35,6 +37,9 @@ func (r Rule) With(glob string) Rule {
 // Cut returns the rule for the top of a directory, if r starts with the absolute path of that and continues below it.
 func (r Rule) Cut(dir string) (inside Rule, found bool) {
 	rest, isInside := strings.CutPrefix(r.Glob, Literal(dir)+"/")
+	if !isInside {
+		rest, isInside = strings.CutPrefix(spelling.Compose(r.Glob), spelling.Compose(Literal(dir))+"/")
+	}
 	return r.With("/" + rest), isInside && path.IsAbs(dir) && rest != ""
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/xrash/smetrics"
+
+	"btrmesh/internal/spelling"
 )
 
 // Resolve returns the name that equals given or has it as a unique prefix, or else equals it
@@ -16,12 +18,12 @@ func Resolve(kind, given string, names []string) (string, error) {
 	if given == "" {
 		return "", Errorf(CodeUsage, "%s name is required.", Article(kind))
 	}
-	if slices.Contains(names, given) {
-		return given, nil
+	if i := spelling.Index(names, given); i >= 0 {
+		return names[i], nil
 	}
 	var found []string
 	for _, name := range names {
-		if strings.HasPrefix(name, given) {
+		if strings.HasPrefix(spelling.Compose(name), spelling.Compose(given)) {
 			found = append(found, name)
 		}
 	}

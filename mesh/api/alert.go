@@ -8,10 +8,10 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/warning"
 	"btrmesh/state"
 )
@@ -84,9 +84,11 @@ func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (contr
 		snooze.Appliance = p.ID
 	}
 	if req.Share != "" {
-		if err := a.checkMonitored(ctx, req.Share); err != nil {
+		name, err := a.monitoredShare(ctx, req.Share)
+		if err != nil {
 			return control.SnoozeChange{}, err
 		}
+		snooze.Share = name
 	}
 	started, err := a.svc.Warnings.Snooze(snooze, req.DryRun)
 	if err != nil {
@@ -95,19 +97,27 @@ func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (contr
 	return control.SnoozeChange{Snoozes: started, Plan: req.Would("snooze %s for %s", started[0].Subject(), quantity.Duration(length))}, nil
 }
 
-// checkMonitored returns an error unless an alert can name the share.
-func (a *API) checkMonitored(ctx context.Context, share string) error {
+// monitoredShare returns the name by which alerts know a share.
+func (a *API) monitoredShare(ctx context.Context, given string) (string, error) {
 	inv, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime)
 	if err != nil {
-		return err
+		return "", err
 	}
-	hasTask := slices.ContainsFunc(inv.Tasks(), func(t inventory.Task) bool { return t.ShareName == share })
-	hasGoal := slices.ContainsFunc(inv.Goals(), func(g inventory.Goal) bool { return g.Name == share })
-	hasCopy := slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool { return string(c.ID.Key) == share })
-	if !hasTask && !hasGoal && !hasCopy {
-		return problem.Errorf(problem.CodeShareNotFound, "no replicated share is called %q.", share).Hint("btrmesh status")
+	var names []string
+	for _, t := range inv.Tasks() {
+		names = append(names, t.ShareName)
 	}
-	return nil
+	for _, g := range inv.Goals() {
+		names = append(names, g.Name)
+	}
+	for _, c := range inv.Copies() {
+		names = append(names, string(c.ID.Key))
+	}
+	i := spelling.Index(names, given)
+	if i < 0 {
+		return "", problem.Errorf(problem.CodeShareNotFound, "no replicated share is called %q.", given).Hint("btrmesh status")
+	}
+	return names[i], nil
 }
 
 func (a *API) endSnoozes(req control.SnoozeAlerts) (control.SnoozeChange, error) {
@@ -126,7 +136,7 @@ func (a *API) endSnoozes(req control.SnoozeAlerts) (control.SnoozeChange, error)
 	}
 	endsAll := appliance == "" && req.Share == ""
 	ended, err := a.svc.Warnings.EndSnoozes(func(s control.Snooze) bool {
-		return endsAll || s.Appliance == appliance && s.Share == req.Share
+		return endsAll || s.Appliance == appliance && spelling.Equal(s.Share, req.Share)
 	}, req.DryRun)
 	if err != nil || len(ended) == 0 {
 		return control.SnoozeChange{Snoozes: ended}, err

@@ -11,7 +11,6 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/manifest"
 	"btrmesh/mesh/commands/snapshots"
-	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/text/say"
@@ -21,6 +20,9 @@ import (
 func (a *API) Export(ctx context.Context, _ control.None) (string, error) {
 	if err := a.svc.Tasks.FollowPatterns(ctx); err != nil { // a share may just have been renamed
 		a.Log.Warn("paths of patterns not updated", "err", err)
+	}
+	if err := a.svc.Policies.FollowRenames(ctx); err != nil {
+		a.Log.Warn("names in policies not updated", "err", err)
 	}
 	return a.svc.Apply.Export(ctx, a.options())
 }
@@ -40,12 +42,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 			m.Tasks[i].To, m.Tasks[i].Pool = a.Name(), v.PoolName()
 		}
 	}
-	resolveEnds := func(ctx context.Context, share, to, pool string, localOnly bool) (tasks.Ends, error) {
-		ends, err := a.resolveEnds(ctx, share, to, pool, localOnly)
-		m.Warnings = append(m.Warnings, a.keysWarnings(ctx, ends, pool, localOnly)...)
-		return ends, err
-	}
-	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: resolveEnds, Targets: a.resolveTargets, Options: a.options()}
+	names := manifest.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: a.resolveEnds, Targets: a.resolveTargets, Options: a.options()}
 	result, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
 	if partial, ok := errors.AsType[*manifest.PartialError](err); ok {
 		done := quantity.Count(int64(partial.Done), "earlier change")
@@ -72,9 +69,6 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	for _, c := range result.Changes {
 		applied.Changes = append(applied.Changes, a.describeApplied(c, result.Loss))
 		applied.Warnings = append(applied.Warnings, a.appliedIgnoreCaveats(ctx, c, req.DryRun)...)
-		if c.Policy != nil {
-			applied.Warnings = append(applied.Warnings, a.namedKeysWarnings(ctx, c.Policy.Policy)...)
-		}
 	}
 	return applied, nil
 }
@@ -139,7 +133,6 @@ func (a *API) describeAppliedPolicy(c manifest.PolicyChange, account loss.Accoun
 	if c.Added {
 		text = "add"
 	}
-	text += say.Prefixed("; trust ", strings.Join(a.sortedNames(c.Accepted), ", "))
 	text += say.Prefixed("; archive ", strings.Join(c.Archived, ", "))
 	return text + a.describePruning(c.Edits, account)
 }

@@ -30,7 +30,9 @@ type ignorePreview struct {
 	bytes   map[btrfs.UUID]int64 // left out of each subvolume
 }
 
-func setsIgnored(p task.Patch) bool { return p.Ignore != nil || p.IgnoreCaches != nil }
+func setsIgnored(p task.Patch) bool {
+	return p.Ignore != nil || p.EditIgnore != nil || p.IgnoreCaches != nil
+}
 
 // previewIgnored counts the files that tasks with the same patterns leave out.
 func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePreview {

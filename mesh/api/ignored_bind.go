@@ -16,27 +16,50 @@ import (
 // bindIgnored binds the patterns of a request to their shares, and returns the caveats about their paths.
 func (a *API) bindIgnored(ctx context.Context, set *task.Patch) (caveats []string, _ error) {
 	set.IgnoreBindings = nil // only the daemon sets them
-	if set.Ignore == nil {
-		return nil, nil
+	var findings []ignored.Finding
+	if set.Ignore != nil {
+		bound, err := a.bindPatterns(ctx, *set.Ignore)
+		if err != nil {
+			return nil, err
+		}
+		set.Ignore = new(string(bound.Patterns))
+		set.IgnoreBindings = &bound.Bindings
+		findings = bound.Findings
 	}
-	patterns, err := ignore.Parse(*set.Ignore)
-	if err != nil {
-		return nil, problem.Usage("cannot ignore these files: %v.", err)
+	if edit := set.EditIgnore; edit != nil {
+		added, err := a.bindPatterns(ctx, edit.Add)
+		if err != nil {
+			return nil, err
+		}
+		removed, err := a.bindPatterns(ctx, edit.Remove) // they may have been stored in another spelling
+		if err != nil {
+			return nil, err
+		}
+		set.EditIgnore = &task.IgnoreEdit{
+			Add: string(added.Patterns), Bindings: added.Bindings, Remove: edit.Remove + "\n" + string(removed.Patterns),
+		}
+		findings = append(findings, added.Findings...)
 	}
-	bound, err := ignored.Bind(ctx, a.Store, a.Engine.Pools, patterns)
-	if err != nil {
-		return nil, err
-	}
-	if size := len(bound.Patterns) + len(bound.Bindings); size > ignored.MaxBoundBytes {
-		return nil, problem.Usage("cannot ignore these files: the patterns name too many shares.").
-			Fact("a wildcard names several at once, as in /tank/*/cache")
-	}
-	set.Ignore = new(string(bound.Patterns))
-	set.IgnoreBindings = &bound.Bindings
-	for _, f := range bound.Findings {
+	for _, f := range findings {
 		caveats = append(caveats, describeFinding(f))
 	}
 	return caveats, nil
+}
+
+func (a *API) bindPatterns(ctx context.Context, text string) (ignored.Bound, error) {
+	patterns, err := ignore.Parse(text)
+	if err != nil {
+		return ignored.Bound{}, problem.Usage("cannot ignore these files: %v.", err)
+	}
+	bound, err := ignored.Bind(ctx, a.Store, a.Engine.Pools, patterns)
+	if err != nil {
+		return ignored.Bound{}, err
+	}
+	if size := len(bound.Patterns) + len(bound.Bindings); size > ignored.MaxBoundBytes {
+		return ignored.Bound{}, problem.Usage("cannot ignore these files: the patterns name too many shares.").
+			Fact("a wildcard names several at once, as in /tank/*/cache")
+	}
+	return bound, nil
 }
 
 // bindIgnoredOf is like bindIgnored for the settings of a new task.

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/spelling"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/failover"
 	"btrmesh/mesh/commands/restore"
@@ -110,7 +111,7 @@ func (a *API) findTargets(ctx context.Context, names []string) ([]revert.Target,
 			continue
 		}
 		i := slices.IndexFunc(all, func(t state.Task) bool {
-			isNamed := t.Share == name || t.PoolName+":"+t.Share == name
+			isNamed := spelling.Contains([]string{t.Share, t.PoolName + ":" + t.Share}, name)
 			return isNamed && t.Phase != task.Archived && lifecycle.KindOf(t).OfShare()
 		})
 		if i < 0 || problem.AsError(err).Code == problem.CodeAmbiguous {

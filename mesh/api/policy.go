@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
@@ -67,7 +68,28 @@ func (a *API) resolveTargets(given []string) ([]state.PolicyTarget, error) {
 	return targets, nil
 }
 
+// resolveEntries resolves the places among some entries of a policy. One that the policy has need not exist any more.
+func (a *API) resolveEntries(given control.PolicyEntries, of state.Policy) (policy.Entries, error) {
+	entries := policy.Entries{Shares: given.Shares, Exclude: given.Exclude}
+	for _, name := range given.To {
+		if i := slices.IndexFunc(of.Targets, func(to state.PolicyTarget) bool { return a.svc.View.Target(to) == name }); i >= 0 {
+			entries.Targets = append(entries.Targets, of.Targets[i])
+			continue
+		}
+		targets, err := a.resolveTargets([]string{name})
+		if err != nil {
+			return policy.Entries{}, err
+		}
+		entries.Targets = append(entries.Targets, targets...)
+	}
+	return entries, nil
+}
+
+// policyRequest resolves a request that states whole lists.
 func (a *API) policyRequest(req control.SetPolicy) (policy.Request, error) {
+	if !req.Add.IsZero() || !req.Remove.IsZero() {
+		return policy.Request{}, problem.Usage("only an edit of a policy can add or remove entries.")
+	}
 	targets, err := a.resolveTargets(req.To)
 	if err != nil {
 		return policy.Request{}, err
@@ -78,14 +100,34 @@ func (a *API) policyRequest(req control.SetPolicy) (policy.Request, error) {
 	}, nil
 }
 
-// resolvePolicy returns the name of the policy that a name or unique prefix selects.
-func (a *API) resolvePolicy(given string) (string, error) {
+// resolvePolicy returns the policy that a name or unique prefix selects.
+func (a *API) resolvePolicy(given string) (state.Policy, error) {
 	all, err := state.Read(a.Store, (*state.Tx).Policies)
 	if err != nil {
-		return "", err
+		return state.Policy{}, err
 	}
-	found, err := problem.Find("policy", given, all, func(p state.Policy) string { return p.Name })
-	return found.Name, err
+	return problem.Find("policy", given, all, func(p state.Policy) string { return p.Name })
+}
+
+// editRequest resolves the edit of a policy.
+func (a *API) editRequest(req control.SetPolicy) (policy.Request, error) {
+	whole := req
+	whole.Add = control.PolicyEntries{}
+	whole.Remove = control.PolicyEntries{}
+	resolved, err := a.policyRequest(whole)
+	if err != nil {
+		return policy.Request{}, err
+	}
+	p, err := a.resolvePolicy(req.Name)
+	if err != nil {
+		return policy.Request{}, err
+	}
+	resolved.Name = p.Name
+	if resolved.Add, err = a.resolveEntries(req.Add, p); err != nil {
+		return policy.Request{}, err
+	}
+	resolved.Remove, err = a.resolveEntries(req.Remove, p)
+	return resolved, err
 }
 
 // AddPolicy adds a policy and creates its tasks.
@@ -109,11 +151,8 @@ func (a *API) AddPolicy(ctx context.Context, req control.SetPolicy) (control.Pol
 
 // EditPolicy changes, enables or disables a policy and its tasks.
 func (a *API) EditPolicy(ctx context.Context, req control.SetPolicy) (control.PolicyChange, error) {
-	resolved, err := a.policyRequest(req)
+	resolved, err := a.editRequest(req)
 	if err != nil {
-		return control.PolicyChange{}, err
-	}
-	if resolved.Name, err = a.resolvePolicy(req.Name); err != nil {
 		return control.PolicyChange{}, err
 	}
 	bound, err := a.bindIgnored(ctx, &resolved.Set)
@@ -163,15 +202,15 @@ func (a *API) AddRecursive(ctx context.Context, req control.AddTask) (control.Po
 
 // RemovePolicy removes a policy. Its replicas stay.
 func (a *API) RemovePolicy(ctx context.Context, req control.RemovePolicy) (control.PolicyChange, error) {
-	name, err := a.resolvePolicy(req.Policy)
+	p, err := a.resolvePolicy(req.Policy)
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	change, err := a.svc.Policies.Remove(ctx, name, req.KeepTasks, req.DryRun)
+	change, err := a.svc.Policies.Remove(ctx, p.Name, req.KeepTasks, req.DryRun)
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	return a.showPolicyChange(ctx, change, task.Patch{}, req.Would("remove policy %s", name)), nil
+	return a.showPolicyChange(ctx, change, task.Patch{}, req.Would("remove policy %s", p.Name)), nil
 }
 
 // Site returns the location of this appliance.

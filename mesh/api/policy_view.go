@@ -40,11 +40,6 @@ func (a *API) showPolicy(p policy.Status) control.Policy {
 	for _, to := range p.Targets {
 		shown.To = append(shown.To, a.svc.View.Target(to))
 	}
-	for _, g := range p.Goals {
-		if placement.ExposesKeys(p.Policy, g.Share) {
-			shown.Warnings = append(shown.Warnings, apiview.KeysWarning(g.Share.Name))
-		}
-	}
 	for _, s := range p.Skipped {
 		skipped := control.SkippedShare{Share: s.Share.Name, Pool: s.Share.PoolName, Reason: apiview.SkipReason(s.Reason)}
 		shown.Skipped = append(shown.Skipped, skipped)
@@ -56,7 +51,7 @@ func (a *API) showPolicy(p policy.Status) control.Policy {
 func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Patch, dryRun *control.Plan) control.PolicyChange {
 	leftOut := a.previewIgnoredBy(ctx, &c, set)
 	shown := control.PolicyChange{
-		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Accepted: a.sortedNames(c.Accepted), Placed: a.showPlaced(c.Placed),
+		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Placed: a.showPlaced(c.Placed),
 		Archived: c.Archived, Plan: dryRun, Caveats: append(unmetWarnings(c), leftOut.caveats...),
 		Ignored: leftOut.files, History: a.svc.View.History(c.Loss),
 	}

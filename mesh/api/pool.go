@@ -168,7 +168,7 @@ func worstLag(tasks []control.Task) (worst *float64) {
 // a lost pool.
 func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.PoolAdoption, error) {
 	a.Engine.Pools.Decide()
-	pool, err := a.findPool(ctx, req.Pool)
+	pool, err := a.poolToAdopt(ctx, req.Pool)
 	if err != nil {
 		return control.PoolAdoption{}, err
 	}
@@ -185,6 +185,14 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 		done.Plan.Facts = a.adoptionFacts(pool, adoption)
 	}
 	return done, nil
+}
+
+// poolToAdopt is like findPool, and also knows a backup disk in whose place another with its label is mounted.
+func (a *API) poolToAdopt(ctx context.Context, given string) (pools.View, error) {
+	if lost, found := a.Engine.Pools.Superseded(given); found {
+		return lost, nil
+	}
+	return a.findPool(ctx, given)
 }
 
 func (a *API) describeAdoption(pool pools.View, adoption pooladmin.Adoption) control.PoolAdoption {

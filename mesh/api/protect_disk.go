@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -103,15 +104,69 @@ func (a *API) targetOn(ctx context.Context, disk namedDisk) (pool string, add co
 		return v.PoolName(), control.AddVault{Name: v.Name(), Location: string(v.State().Location)}, nil
 	case v != nil:
 		return v.PoolName(), add, nil
-	case disk.pool.Path != "":
-		return disk.pool.Name, add, a.checkTargetPool(disk.pool)
+	case disk.pool.Path != "" || disk.mount.Type == "btrfs":
+		pool, err = a.poolOn(ctx, disk)
+		return pool, add, err
 	case disk.mount.Type == "":
 		return "", add, a.withDestinations(ctx, errNoDisk(disk.path))
-	case disk.mount.Type == "btrfs":
-		return "", add, problem.Errorf(problem.CodePoolNotFound, "the btrfs at %s is not a pool.", disk.path).
-			Fact("if the configuration lists the pools, add it there").Hint("btrmesh pool list")
 	}
 	return "", add, nil
+}
+
+// poolOn returns the pool on a btrfs disk if readable copies there expose nothing new, and "" if the disk needs a vault.
+func (a *API) poolOn(ctx context.Context, disk namedDisk) (string, error) {
+	hasReplicas, err := a.hasReplicas(ctx, disk)
+	if err != nil {
+		return "", err
+	}
+	isPool := disk.pool.Path != "" && disk.pool.State != pools.LeftOut
+	switch {
+	case isPool && (hasReplicas || blockdev.IsEncrypted(disk.pool.There.UUID.String())):
+		return disk.pool.Name, a.checkTargetPool(disk.pool)
+	case isPool:
+		return "", a.checkTargetPool(disk.pool)
+	case hasReplicas && disk.pool.Path != "":
+		return "", a.checkTargetPool(disk.pool)
+	case hasReplicas || a.isPartOfPool(disk):
+		return "", problem.Errorf(problem.CodePoolNotFound, "the btrfs at %s is not a pool.", disk.path).
+			Fact("if the configuration lists the pools, add it there").Hint("btrmesh pool list")
+	}
+	return "", nil
+}
+
+// hasReplicas reports whether a btrfs disk has readable copies, or a task of this appliance is about to make some.
+func (a *API) hasReplicas(ctx context.Context, disk namedDisk) (bool, error) {
+	tasks, err := state.Read(a.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return false, fmt.Errorf("read tasks: %w", err)
+	}
+	sendsThere := func(t state.Task) bool { return t.Enabled && t.Target == a.Me && t.TargetPool == disk.pool.Name }
+	if slices.ContainsFunc(tasks, sendsThere) {
+		return true, nil
+	}
+	if disk.pool.IsOpen() {
+		pool, leave, err := a.Engine.Pools.Look(ctx, disk.pool)
+		if err != nil {
+			return false, err
+		}
+		defer leave()
+		replicas, err := pool.Replicas.Replicas(ctx)
+		return len(replicas) > 0, err
+	}
+	if disk.contents.Pool == nil {
+		return false, nil
+	}
+	owners, err := stall.Do(ctx, a.Engine.Pools.Mounts.At(disk.path), func() ([]ondisk.Owner, error) { return disk.contents.Pool.Owners(ctx) })
+	if err != nil {
+		return false, fmt.Errorf("list the copies at %s: %w", disk.path, err)
+	}
+	return slices.ContainsFunc(owners, func(o ondisk.Owner) bool { return len(o.Shares) > 0 }), nil
+}
+
+// isPartOfPool reports whether a mount shows a pool that has another path, or a part of a file system without its top.
+func (a *API) isPartOfPool(disk namedDisk) bool {
+	mount := btrfs.MountAt(disk.path)
+	return !mount.Top || slices.ContainsFunc(a.Engine.Pools.List(), func(v pools.View) bool { return v.UUID == mount.UUID })
 }
 
 func errNoDisk(path string) *problem.Error {

@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/pools"
@@ -202,6 +203,13 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 		return nil, share, fail.AmbiguousShare(given, names)
 	case plain != "":
 		return nil, share, fail.NotASubvolume(plain)
+	}
+	for _, s := range a.sharesWith(ctx, nil) {
+		for _, stored := range []string{s.Name, s.Pool + ":" + s.Name} {
+			if stored != given && spelling.Equal(stored, given) {
+				return a.FindShare(ctx, stored)
+			}
+		}
 	}
 	if pool, name, ok := sharetree.CutPool(given); ok {
 		if _, isPool := a.Engine.Pools.Named(pool); isPool {

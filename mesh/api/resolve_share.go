@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -71,7 +72,7 @@ func (a *API) replicasOfShare(all []inventory.Replica, given string) (matches []
 	name := path.Clean(given)
 	for i, own := range a.svc.Inventory.Current().ShareNames(all) {
 		r := all[i]
-		if slices.Contains(append(own.At(r.From), own.Present, own.Former, browse.NestingPath(r.Replica, own)), name) {
+		if spelling.Contains(append(own.At(r.From), own.Present, own.Former, browse.NestingPath(r.Replica, own)), name) {
 			matches = append(matches, r)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/lifecycle"
@@ -28,7 +29,7 @@ func (a *API) findSubject(ctx context.Context, given string) (snapshots.Subject,
 	named := seq.Filter(all, func(t state.Task) bool { return t.Name == given || (shareErr == nil && t.ShareUUID == share.UUID) })
 	if len(named) == 0 { // the share may have been deleted
 		named = seq.Filter(all, func(t state.Task) bool {
-			return lifecycle.KindOf(t).OfShare() && (t.Share == given || t.PoolName+":"+t.Share == given)
+			return lifecycle.KindOf(t).OfShare() && spelling.Contains([]string{t.Share, t.PoolName + ":" + t.Share}, given)
 		})
 	}
 	if len(named) > 0 {

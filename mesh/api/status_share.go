@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
@@ -67,7 +68,7 @@ func (a *API) findAnyShare(ctx context.Context, st control.Status, given string)
 		for _, c := range p.Copies {
 			names = append(names, c.Replica)
 		}
-		if slices.Contains(names, path.Clean(given)) {
+		if spelling.Contains(names, path.Clean(given)) {
 			found = append(found, control.ShareStatus{Appliance: p.Appliance, Pool: p.Pool, Share: p.Share})
 		}
 	}

@@ -18,7 +18,6 @@ import (
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/apiview"
-	"btrmesh/mesh/text/say"
 	"btrmesh/state"
 )
 
@@ -75,7 +74,6 @@ func (a *API) addTask(
 	if err != nil {
 		return control.TaskChange{}, runs.Preview{}, err
 	}
-	warnings := a.keysWarnings(ctx, ends, added.Task.TargetPool, req.LocalOnly)
 	caveats := unmetByTask(added.Task, req.TaskSettings)
 	if added.Shortens != "" {
 		caveats = append(caveats, fmt.Sprintf("the existing copy has kept %s. From now on, it keeps only %s",
@@ -83,11 +81,10 @@ func (a *API) addTask(
 	}
 	if req.DryRun {
 		would := a.previewTask(added, ends)
-		would.Facts = append(would.Facts, say.Warnings(warnings)...)
-		return a.withIgnored(ctx, control.TaskChange{Plan: would, Warnings: warnings, Caveats: caveats}, added.Task), added.First, nil
+		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), added.First, nil
 	}
 	change := control.TaskChange{
-		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: append(warnings, added.Warnings...), Resumed: added.Resumed,
+		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings, Resumed: added.Resumed,
 		Caveats: caveats,
 	}
 	for _, part := range added.Parts {

@@ -13,10 +13,6 @@ import (
 
 // unmetWarnings describes c.Unmet.
 func unmetWarnings(c policy.Change) (warnings []string) {
-	for _, pattern := range c.Unmet.Folders {
-		warnings = append(warnings,
-			fmt.Sprintf("%q is no share or subvolume. Folders and files cannot be excluded, and are still copied", pattern))
-	}
 	for _, other := range c.Unmet.OtherPolicies {
 		warning := fmt.Sprintf("this applies to policy %s, and leaves policy %s as it is", c.Name, other.Name)
 		if len(other.Shares) == 0 { // protect would extend any other to all shares

@@ -47,7 +47,7 @@ func (a *API) doubledVaultNotes(policies []state.Policy, tasks []state.Task) (no
 			}
 		}
 		hint := shell.Command("to continue only %s and keep both histories: sudo btrmesh policy edit %s ", recovered.Name(), p.Name) +
-			strings.Join(targets, " ")
+			strings.Join(targets, " ") + shell.Command(" --remove-to %s", other.Name())
 		notes = append(notes, apiview.Condition("vault.doubled", p.Name, control.Note, []string{hint},
 			"shares of policy %s are stored twice on one disk, in the vaults %s and %s.", p.Name, recovered.Name(), other.Name()))
 	}

@@ -1,23 +1,25 @@
 package api
 
 import (
-	"context"
+	"maps"
+	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/apiview"
-	"btrmesh/state"
 )
 
-// withheldNotes returns notes about the system subvolumes and Rockstor replicas that policies leave out.
+// withheldNotes returns notes about the system subvolumes, Rockstor replicas and new disks that policies leave out.
 func (a *API) withheldNotes() (notes []control.Condition) {
 	var system []placement.Skipped
 	var names []string
+	offered := map[string][]string{} // the shares of each pool
 	for _, s := range a.svc.Policies.Withheld() {
+		if s.Reason == placement.OtherPool && s.Share.Parent.IsZero() {
+			offered[s.Share.PoolName] = append(offered[s.Share.PoolName], s.Share.Name)
+		}
 		if s.Reason == placement.RockstorReplica {
 			notes = append(notes, rockstorReplicaNote(s.Share))
 		}
@@ -25,6 +27,9 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 			system = append(system, s)
 			names = append(names, s.Share.Name)
 		}
+	}
+	for _, pool := range slices.Sorted(maps.Keys(offered)) {
+		notes = append(notes, newPoolNote(pool, offered[pool]))
 	}
 	if len(system) > 0 {
 		hint := shell.Command("btrmesh policy show %s  # lists them; protect takes one by its name", system[0].Policy)
@@ -34,42 +39,19 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 	return notes
 }
 
+// newPoolNote offers to protect a disk that has appeared since the owner protected all shares.
+func newPoolNote(pool string, shares []string) control.Condition {
+	const code = "pool.unprotected"
+	hints := []string{
+		shell.Command("sudo btrmesh protect --share %s  # copies its shares, also later ones", placement.WholePool(pool)),
+		shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", code, pool),
+	}
+	return apiview.Condition(code, pool, control.Note, hints, "pool %s is new, and its shares are not copied: %s.", pool, btrfs.Some(shares))
+}
+
 func rockstorReplicaNote(s placement.Share) control.Condition {
 	subject := s.PoolName + ":" + s.Name
 	hint := shell.Command("sudo btrmesh protect %s  # if that replication has ended and you use the share", subject)
 	return apiview.Condition("share.rockstor_replica", subject, control.Note, []string{hint},
 		"%s is left out: %s.", s.Name, apiview.SkipReason(placement.RockstorReplica))
-}
-
-// keysWarnings warns if a task would put the keys into a readable copy.
-func (a *API) keysWarnings(ctx context.Context, ends tasks.Ends, targetPool string, localOnly bool) []string {
-	if localOnly || model.IsVault(targetPool) || ends.Pool == nil {
-		return nil
-	}
-	pool, leave, err := a.Engine.Pools.Look(ctx, a.Engine.Pools.Of(ends.Pool.UUID, ends.Pool.Name))
-	if err != nil { // the task cannot run either, and status warns once it can
-		return nil
-	}
-	defer leave()
-	if !a.svc.Warnings.Keys.AreIn(pool, ends.Share) {
-		return nil
-	}
-	return []string{apiview.KeysWarning(ends.Share.Name)}
-}
-
-// namedKeysWarnings is like keysWarnings for the shares that a policy names.
-func (a *API) namedKeysWarnings(ctx context.Context, p state.Policy) (warnings []string) {
-	if a.svc.Warnings.Keys.IsEmpty() {
-		return nil
-	}
-	for name, pool := range a.Engine.Pools.All(ctx) {
-		listed, _ := pool.Shares.Shares(ctx) // a policy takes nothing from a pool that cannot be listed
-		for _, s := range listed {
-			share := placement.Share{Name: s.Name, PoolName: name, HasKeys: a.svc.Warnings.Keys.AreIn(pool, s)}
-			if placement.Names(p, share) && placement.Selects(p, share) && placement.ExposesKeys(p, share) {
-				warnings = append(warnings, apiview.KeysWarning(s.Name))
-			}
-		}
-	}
-	return warnings
 }

@@ -13,7 +13,7 @@ import (
 	"btrmesh/mesh/web/form"
 )
 
-// addDisk copies all shares to a local disk that may be unplugged: to its pool, or else to a new vault on it. If there are
+// addDisk copies all shares to a local disk that may be unplugged: to a new vault on it, or to its pool. If there are
 // such disks already, it joins their policy, so that they take turns.
 func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 	rotation, err := s.API.DiskRotation(r.Context())
@@ -28,7 +28,7 @@ func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 	req := control.Protect{JoinRotation: true}
 	f := &form.Form{
 		Title: "Add a USB disk", Button: "Add disk", Fields: []*form.Field{choice},
-		Intro: []string{"All shares are copied to the disk. One with btrfs gets readable copies, and any other an encrypted vault with a recovery sheet."},
+		Intro: []string{"All shares are copied to an encrypted vault on the disk, with a recovery sheet. A btrfs disk can get readable copies instead."},
 	}
 	settings := editSettings(defaultSettings(false), false)
 	away := &form.Field{
@@ -65,7 +65,7 @@ func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 	return f, nil
 }
 
-// diskField offers pools by name, and other disks by mount point. If only one is unused, it is chosen already.
+// diskField offers unused disks by mount point, and pools by name for readable copies. If only one is unused, it is chosen already.
 func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *string) (*form.Field, error) {
 	pools, err := withoutVaults(s.API.LocalPools(ctx))
 	if err != nil {
@@ -76,19 +76,21 @@ func (s *Server) diskField(ctx context.Context, rotation control.Policy, disk *s
 		return hasOnlyItsShares || p.State != control.PoolOpen || slices.Contains(rotation.To, s.API.Name()+":"+p.Name)
 	})
 	f := &form.Field{
-		Name: "pool", Label: "Disk", Kind: form.SelectField, Options: s.poolOptions("Choose…", pools), Read: form.Into(disk, form.Required),
+		Name: "pool", Label: "Disk", Kind: form.SelectField, Options: s.poolOptions("Choose…", nil), Read: form.Into(disk, form.Required),
 		Help: "If it is missing, mount it below /mnt or /media, and reload this page.", Codes: []string{problem.CodePoolNotFound},
 	}
 	var unused []string
 	for _, d := range s.API.Destinations(ctx) {
 		switch d.Kind {
-		case control.DestinationDisk:
+		case control.DestinationDisk, control.DestinationPool:
 			f.Options = append(f.Options, diskOption(d))
 			unused = append(unused, d.To)
-		case control.DestinationPool:
-			unused = append(unused, d.Pool)
 		case control.DestinationVault: // its own page protects the shares in it
 		}
+	}
+	for _, o := range s.poolOptions("", pools)[1:] {
+		o.Label = "Readable copies in the pool " + o.Label
+		f.Options = append(f.Options, o)
 	}
 	if len(unused) == 1 {
 		f.Value = unused[0]

@@ -91,15 +91,11 @@ func (l locale) protectsFact(p control.Policy) control.Fact {
 // policyEffects lists the copies that a change starts and stops, and the problems that the policy did not have before.
 func (l locale) policyEffects(before control.Policy, change control.PolicyChange) []control.Fact {
 	facts := slices.Concat(l.placementFacts(change.Placed), l.loadFacts(change), newFacts(shortageFacts(before), shortageFacts(change.Policy)))
-	if len(change.Accepted) > 0 {
-		text := "The administrator of " + strings.Join(change.Accepted, ", ") + " can read the copies there"
-		facts = append(facts, control.Fact{Name: "trust", Text: text})
-	}
 	if len(change.Archived) > 0 {
 		facts = append(facts, control.Fact{Name: "stops", Text: someNames(change.Archived) + ". The copies are kept."})
 	}
 	return slices.Concat(facts, say.IgnoredFiles(change.Ignored, l.Amount),
-		newFacts(say.Warnings(before.Warnings), say.Warnings(slices.Concat(change.Policy.Warnings, change.Caveats))))
+		say.Warnings(change.Caveats))
 }
 
 func (l locale) loadFacts(change control.PolicyChange) []control.Fact {

@@ -15,8 +15,12 @@ import (
 // protectShare creates or extends a policy for some shares, or for all.
 func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 	names := slices.DeleteFunc(strings.Split(param(r, "share"), "\n"), func(name string) bool { return name == "" })
-	share := cmp.Or(strings.Join(names, ", "), "all shares")
+	share := cmp.Or(strings.Join(names, ", "), param(r, "pattern"), "all shares")
 	req := control.Protect{SetPolicy: control.SetPolicy{Name: param(r, "policy"), All: len(names) == 0, Dry: dryRun}, Names: names}
+	if pattern := param(r, "pattern"); pattern != "" {
+		req.All = false
+		req.Shares = []string{pattern}
+	}
 	if to := param(r, "to"); to != "" {
 		req.To = []string{to}
 	}

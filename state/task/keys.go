@@ -118,6 +118,6 @@ func (p Patch) Keys() (keys Keys) {
 	keys = keys.With(KeyAway, p.AwaySeconds != nil || p.AwayMode != nil)
 	keys = keys.With(KeyWhenFull, p.WhenFull != nil)
 	keys = keys.With(KeyKeepAtLeast, p.KeepAtLeast != nil)
-	keys = keys.With(KeyIgnore, p.Ignore != nil || p.IgnoreBindings != nil)
+	keys = keys.With(KeyIgnore, p.Ignore != nil || p.IgnoreBindings != nil || p.EditIgnore != nil)
 	return keys.With(KeyIgnoreCaches, p.IgnoreCaches != nil)
 }

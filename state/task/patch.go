@@ -26,13 +26,17 @@ type Patch struct {
 	Ignore         *string `json:"ignore,omitempty"`
 	IgnoreCaches   *bool   `json:"ignore_caches,omitempty"`
 	IgnoreBindings *string `json:"ignore_bindings,omitempty"`
+
+	// EditIgnore changes the patterns that the settings have after the other fields.
+	EditIgnore *IgnoreEdit `json:"edit_ignore,omitempty"`
 }
 
-// fields yields each field of p with the field of s that has the same name.
+// fields yields each field of p that replaces a value, with the field of s that has the same name.
 func (p *Patch) fields(s *Settings) iter.Seq2[reflect.Value, reflect.Value] {
 	return func(yield func(change, setting reflect.Value) bool) {
 		for field, change := range reflect.ValueOf(p).Elem().Fields() {
-			if !yield(change, reflect.ValueOf(s).Elem().FieldByName(field.Name)) {
+			setting := reflect.ValueOf(s).Elem().FieldByName(field.Name)
+			if setting.IsValid() && !yield(change, setting) {
 				return
 			}
 		}
@@ -62,6 +66,9 @@ func (p Patch) Apply(s Settings) Settings {
 			setting.Set(change.Elem())
 		}
 	}
+	if p.EditIgnore != nil {
+		s = p.EditIgnore.apply(s)
+	}
 	return s
 }
 
@@ -69,6 +76,10 @@ func (p Patch) Apply(s Settings) Settings {
 func (p Patch) Changing(s Settings) Patch {
 	given := p
 	want := p.Apply(s)
+	p.EditIgnore = nil
+	if p.Apply(s) != want {
+		p.EditIgnore = given.EditIgnore
+	}
 	for change := range p.fields(&s) {
 		before := reflect.ValueOf(change.Interface())
 		change.SetZero()

@@ -77,7 +77,7 @@ func (d *drill) mountIgnoredFolder() {
 	d.system("umount", scans)
 	d.must(os.Remove(scans))
 	d.must(os.RemoveAll(downloads))
-	d.do(d.live, "policy", "edit", firstVault, "--ignore", cmp.Or(d.ignored, "off"))
+	d.do(d.live, "policy", "edit", firstVault, "--ignore", "off", "--ignore", cmp.Or(d.ignored, "off"))
 	d.sync()
 }
 

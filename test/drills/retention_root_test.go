@@ -50,7 +50,7 @@ func (d *drill) renameExceptedShare(p *place) {
 	d.subvolumes = append(d.subvolumes, &subvolume{names: []string{after, before}})
 	d.wantKeptIn(p, d.backUpPage(after+"/keep"))
 	d.must(os.RemoveAll(d.live.path(after + "/keep")))
-	d.do(d.live, "policy", "edit", firstVault, "--ignore", cmp.Or(d.ignored, "off"))
+	d.do(d.live, "policy", "edit", firstVault, "--ignore", "off", "--ignore", cmp.Or(d.ignored, "off"))
 }
 
 // pinBeforeDeleting pins the share's last snapshot with a file, which must then outlast the retention of the vault.
@@ -68,7 +68,7 @@ func (d *drill) ignoreEverything(p *place, share string) {
 	d.sync()
 	d.do(d.live, "policy", "edit", firstVault, "--ignore", "*")
 	d.wantKeptIn(p, draft)
-	d.do(d.live, "policy", "edit", firstVault, "--ignore", cmp.Or(d.ignored, "off"))
+	d.do(d.live, "policy", "edit", firstVault, "--ignore", "off", "--ignore", cmp.Or(d.ignored, "off"))
 	d.must(os.Remove(d.live.path(draft))) // the final checks know only the files of the clients
 }
 

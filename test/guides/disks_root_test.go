@@ -115,6 +115,31 @@ func useShelf(a *lab.Appliance, dir string) {
 }
 
 //test:full
+func TestGuide_BtrfsDiskGetsAVault(t *testing.T) {
+	t.Parallel()
+	usb := mountAs(t, lab.NewDisk(t).Device, "usb")
+	r := lab.ReaderOf(lab.New(t, "nas-a", "nas-new"))
+	useShelf(r.A, usb)
+	r.Substitute("/mnt/usb", usb)
+	r.Follow(startPage, "3. Copy the shares to the disk")
+	if readable, _ := filepath.Glob(usb + "/.btrmesh/replicas/*"); len(readable) > 0 {
+		t.Errorf("the disk has the readable copies %q", readable)
+	}
+	if again := r.A.Must("protect", "--to", usb); !strings.Contains(again, "already does this") {
+		t.Errorf("repeating the command prints:\n%s", again)
+	}
+	if st, _ := r.A.Overview(); len(st.Value.Destinations) > 0 || slices.ContainsFunc(st.Value.Warnings, func(c control.Condition) bool {
+		return c.Level != control.Note || strings.Contains(c.Text, usb)
+	}) {
+		t.Errorf("status offers %+v and warns of %+v", st.Value.Destinations, st.Value.Warnings)
+	}
+	r.A.Must("sync", "--to", usb)
+	r.A.Kill(syscall.SIGKILL)
+	r.B.Must("recover", "--from", usb, "--key-file", r.KeyFile(), "--yes")
+	wantTree(r, r.B, "photos", "first")
+}
+
+//test:full
 func TestGuide_RecoverFromADiskThatTheSuccessorHasUsed(t *testing.T) {
 	t.Parallel()
 	usb := mountAs(t, lab.NewDisk(t).Device, "usb")
@@ -128,7 +153,7 @@ func TestGuide_RecoverFromADiskThatTheSuccessorHasUsed(t *testing.T) {
 	write(old, "docs", "old docs")
 	write(old, "home", "old home")
 	useShelf(old, usb)
-	old.Must("protect", "--to", usb)
+	old.Must("protect", "--to", "nas-a:usb", "--away", "14d")
 	old.Must("sync", "--to", usb)
 	old.Kill(syscall.SIGKILL)
 
@@ -162,16 +187,16 @@ func TestGuide_RecoverFromADiskThatTheSuccessorHasUsed(t *testing.T) {
 }
 
 //test:full
-func TestGuide_ForgetAVisitingDisk(t *testing.T) {
+func TestGuide_ProtectAndForgetANewDisk(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
 	guest := mountAs(t, lab.NewDisk(t).Device, "usb")
 	lab.MustRun(t, "btrfs", "subvolume", "create", guest+"/films")
 	useShelf(r.A, guest)
-	r.A.Eventually(lab.Patience, "the guest's share is copied", func() bool {
-		out, _, code := r.A.Run("sync", "films")
-		return code == 0 && out != ""
-	})
+	r.A.AwaitWarning("pool.unprotected")
+	r.Substitute("guest", "usb")
+	r.Follow(placesPage, "A new or visiting disk")
+	r.A.Must("sync", "films")
 	r.A.Refuses(problem.ExitConflict, "Unmount it first", "pool", "forget", "usb", "--yes")
 	useShelf(r.A, "")
 	unmount(r.A, guest)
@@ -179,8 +204,7 @@ func TestGuide_ForgetAVisitingDisk(t *testing.T) {
 	if _, _, code := r.A.Run("sync"); code == 0 {
 		t.Error("after a dry run, sync no longer waits for the disk")
 	}
-	r.Substitute("guest", "usb")
-	r.Follow(placesPage, "Forget a visiting disk")
+	r.Follow(placesPage, "Forget a disk with shares")
 	r.A.Must("sync")
 	r.A.Must("status", "--check")
 	r.B.Must("status", "--check")

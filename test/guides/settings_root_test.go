@@ -23,8 +23,9 @@ func TestManual_Settings(t *testing.T) {
 	r.Follow("reference/policies.md", "Retire a target")
 	r.Follow("reference/policies.md", "Keep the configuration in a file")
 	r.Follow("schedules.md", "Change the schedule")
+	r.A.Must("policy", "edit", "everything", "--exclude", "scr*") // so that the new share gets no copy meanwhile
+	r.A.Share("scratch")
 	r.Follow("schedules.md", "Choose the shares")
-	r.A.Must("policy", "edit", "everything", "--exclude", "off", "--yes") // the next step excludes the same share
 	r.Follow("reference/policies.md", "Change or remove a policy")
 	r.Follow("schedules.md", "Choose how long history lasts")
 	r.Follow("reference/snapshots.md", "Pin and delete")

@@ -129,28 +129,31 @@ func TestTrust_EndsShortageAndCanBeWithdrawn(t *testing.T) {
 }
 
 //test:race
-func TestAddPolicy_ListsAndAcceptsHoldersThatGrantAPool(t *testing.T) {
+func TestAddPolicy_GrantGivesNoTrust(t *testing.T) {
 	meshtest.WithStranger(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		c.Grant(a)
 		would, err := a.AddPolicy(a.Ctx(), control.SetPolicy{
 			Name: "everything", All: true, Copies: 1, Set: task.Patch{EverySeconds: new(int64(300))}, Dry: control.Dry{DryRun: true},
 		})
 		a.Check(err)
-		if want := (control.Fact{Name: "holders", Text: "nas-b, nas-c (newly trusted)"}); !slices.Contains(would.Plan.Facts, want) {
+		if want := (control.Fact{Name: "holders", Text: "nas-b"}); !slices.Contains(would.Plan.Facts, want) {
 			f.T.Errorf("the dry run says %+v", would.Plan.Facts)
 		}
-		if a.ApplianceDetails(c).Trusted {
-			f.T.Error("the dry run has trusted nas-c")
-		}
 		a.ProtectAll()
+		a.MustProtect(control.SetPolicy{Copies: 2})
+		a.WantApplied(control.Apply{TOML: "[[policy]]\nname = 'more'\nall = true\ncopies = 3\nevery = '1h'\n"}, 1)
 		drain(a, b, false)
-		c.WantReplicaOf(a, "photos")
+		if a.ApplianceDetails(c).Trusted {
+			f.T.Error("nas-a trusts nas-c")
+		}
+		c.WantNoReplica()
 	})
 }
 
 func TestPolicy_KeepsHoldersOfEarlierRelease(t *testing.T) {
 	meshtest.WithStranger(t, func(_ *meshtest.Cluster, a, b, c *meshtest.Member) {
 		c.Grant(a)
+		a.SetTrust(c, true)
 		a.ProtectAll()
 		a.MustEditPolicy(control.SetPolicy{Copies: 2})
 		a.Halt()

@@ -156,7 +156,7 @@ func TestStatus_PointsToAnUnusedVault(t *testing.T) {
 }
 
 //test:full
-func TestProtect_BtrfsDiskIsAPool(t *testing.T) {
+func TestProtect_BtrfsDiskWithReplicasIsAPool(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		a := r.A
 		_, err := a.RemovePolicy(a.Ctx(), control.RemovePolicy{Policy: "everything"})

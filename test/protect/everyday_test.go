@@ -36,10 +36,10 @@ func TestProtect_ExtendsWithoutResetting(t *testing.T) {
 			f.T.Errorf("first: %+v", first)
 		}
 		a.MustProtect(control.SetPolicy{}, "music")
-		a.MustProtect(control.SetPolicy{Exclude: []string{"tmp"}})
-		p := a.MustProtect(control.SetPolicy{Copies: 2, Exclude: []string{"cache"}}).Policy
+		a.MustProtect(control.SetPolicy{Exclude: []string{"tmp*"}})
+		p := a.MustProtect(control.SetPolicy{Copies: 2, Exclude: []string{"cache*"}}).Policy
 		got := fmt.Sprint(p.Name, p.Shares, p.Exclude, p.Copies, p.EverySeconds, " ", p.KeepTarget)
-		if want := "protected[tank:photos tank:music] [tmp cache] 2 3600 last=7"; got != want {
+		if want := "protected[tank:photos tank:music] [tmp* cache*] 2 3600 last=7"; got != want {
 			f.T.Errorf("the policy is %q, want %q", got, want)
 		}
 		a.WantTasks("music-nas-b music-nas-c photos-nas-b photos-nas-c")

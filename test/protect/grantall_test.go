@@ -109,8 +109,8 @@ func TestAllMembers_OwnGrantTakesPrecedence(t *testing.T) {
 
 func TestAllMembers_GivesNoTrust(t *testing.T) {
 	withOpenPool(t, control.AllowPool{}, func(a, b, c *meshtest.Member) {
-		if done := c.MustProtect(control.SetPolicy{Copies: 2}); len(done.Accepted) > 0 {
-			c.T.Errorf("the policy trusts %v", done.Accepted)
+		if holders := c.MustProtect(control.SetPolicy{Copies: 2}).Policy.Holders; len(holders) != 1 {
+			c.T.Errorf("the policy trusts %v", holders)
 		}
 		c.WantTasks("photos-nas-a")
 		c.WantMention("appliance trust nas-b")

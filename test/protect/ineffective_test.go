@@ -22,9 +22,6 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 		}
 		a.Write("docs", map[string]string{"private/diary": "secret", "apps/config": "1"})
 		a.NewShare("docs/apps/cache", nil)
-		for _, folder := range []string{"docs/private", "docs/apps", "*.tmp"} {
-			want("cannot be excluded", control.SetPolicy{Exclude: []string{folder}})
-		}
 		want("", control.SetPolicy{Exclude: []string{"docs/apps/cache", "tank:ph*", "photos/raw/"}})
 
 		a.Set("docs-nas-b", `{"every_seconds":900}`)

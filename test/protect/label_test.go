@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -24,7 +25,6 @@ func wantNotice(m *meshtest.Member, code, hint string) {
 
 func TestProtect_TellsDisksWithOneLabelApart(t *testing.T) {
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
-		const relabel = "sudo btrfs filesystem label /fake/usb usb2 && sudo btrmesh protect --to /fake/usb"
 		plugIn := func(disk *meshtest.Volume) {
 			a.Halt()
 			a.AutoPools = true
@@ -33,20 +33,33 @@ func TestProtect_TellsDisksWithOneLabelApart(t *testing.T) {
 			f.Advance(10 * time.Minute)
 		}
 		first := a.USB
-		for _, disk := range []*meshtest.Volume{first, meshtest.NewVolume(f.NewFake("usb"))} {
-			plugIn(disk)
-			found := a.MustProtect(control.SetPolicy{To: []string{"/fake/usb"}}).OtherCopies
-			if strings.Contains(fmt.Sprint(found), relabel) != (disk != first) {
-				f.T.Errorf("protect has found %q", found)
-			}
-			for i := range 3 {
-				a.Write("photos", map[string]string{"note": fmt.Sprint(i)})
-				a.WantSynced()
-			}
-			a.WantQuiet() // the second disk may be a replacement
-		}
+		away := task.Patch{AwaySeconds: new(int64(86400))}
 		plugIn(first)
-		wantNotice(a, "disk.same_name", relabel)
+		a.MustProtect(control.SetPolicy{To: []string{"nas-a:usb"}, Set: away})
+		a.WantSynced()
+
+		second := f.NewFake("usb")
+		plugIn(meshtest.NewVolume(second))
+		if held, _ := second.Replicas(a.Ctx()); len(held) > 0 {
+			f.T.Fatal("a disk has got copies because of its label")
+		}
+		a.MustEditPolicy(control.SetPolicy{Add: control.PolicyEntries{To: []string{"nas-a:usb-2"}}})
+		for _, disk := range []*meshtest.Volume{a.USB, first, a.USB} {
+			plugIn(disk)
+			a.Write("photos", map[string]string{"note": f.Now().String()})
+			a.WantSynced()
+			a.WantQuiet()
+		}
+		a.WantTasks("photos-usb photos-usb-2")
+
+		third := f.NewFake("usb")
+		plugIn(meshtest.NewVolume(third))
+		_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb"})
+		a.Check(err)
+		a.WantSynced()
+		if held, _ := third.Replicas(a.Ctx()); len(held) != 1 {
+			f.T.Errorf("the adopted disk has %d replicas", len(held))
+		}
 	})
 }
 

@@ -94,7 +94,7 @@ func TestProtect_SettingSendsNoOtherShare(t *testing.T) {
 		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{Name: "protcted", Set: every(600).Set}})
 		meshtest.WantCode(t, err, problem.CodeUsage)
 		a.MustProtect(control.SetPolicy{Copies: 2})
-		a.MustProtect(control.SetPolicy{Exclude: []string{"secret"}})
+		a.MustProtect(control.SetPolicy{Exclude: []string{"secret*"}})
 
 		a.NewShare("later", nil)
 		time.Sleep(time.Minute)

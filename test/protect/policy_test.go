@@ -163,9 +163,9 @@ func TestPolicy_ReportsPatternsThatMatchNothing(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.NewShare("scratch", nil)
 		change, err := a.EditPolicy(a.Ctx(), control.SetPolicy{
-			Name: "everything", Shares: []string{"ph*", "musik"}, Exclude: []string{"scratch", "a,b"},
+			Name: "everything", Shares: []string{"ph*", "musik"}, Exclude: []string{"scratch", "a,b*"},
 		})
-		if got := strings.Join(change.Policy.Unmatched, " "); err != nil || got != "musik a,b" {
+		if got := strings.Join(change.Policy.Unmatched, " "); err != nil || got != "musik a,b*" {
 			f.T.Errorf("unmatched patterns: %q, %v", got, err)
 		}
 	})

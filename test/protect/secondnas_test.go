@@ -21,7 +21,7 @@ func TestProtect_AddsAPeerBesideADisk(t *testing.T) {
 			f.T.Errorf("without a grant, protect gives %+v", done)
 		}
 		b.Grant(a)
-		if done := a.MustProtect(control.SetPolicy{Exclude: []string{"tmp"}}); done.Created {
+		if done := a.MustProtect(control.SetPolicy{Exclude: []string{"tmp*"}}); done.Created {
 			f.T.Errorf("an edit gives %+v", done)
 		}
 		a.MustProtect(control.SetPolicy{})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/distro"
@@ -20,11 +21,16 @@ import (
 // pairOn returns two paired appliances, of which the first runs on a layout and has the share photos.
 func pairOn(t *testing.T, layout distro.Layout) (a, b *lab.Appliance) {
 	t.Helper()
+	return pairStartedBy(t, layout, (*lab.Appliance).Start)
+}
+
+func pairStartedBy(t *testing.T, layout distro.Layout, start func(*lab.Appliance)) (a, b *lab.Appliance) {
+	t.Helper()
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b = l.Nodes[0], l.Nodes[1]
 	a.Install(layout)
 	a.Share("photos")
-	a.Start()
+	start(a)
 	b.Start()
 	lab.Pair(a, b)
 	return a, b
@@ -77,7 +83,7 @@ func TestProtect_LeavesOutSystemSubvolumes(t *testing.T) {
 }
 
 //test:full
-func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
+func TestProtect_KeysNeverGoToAPool(t *testing.T) {
 	t.Parallel()
 	a, b := pairOn(t, distro.OpenSUSE)
 	const warning = "@/var contains the keys of btrmesh"
@@ -96,10 +102,9 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 
 	wantText(a.Must("protect", "--share", "@/va*"), "@/var: it contains the keys", "@/var-clone: it contains the keys")
 	wantText(status(), "@/var is left out: it contains the keys", "vault add --help", "notice dismiss share.holds_keys")
-	a.Declines(warning, "protect", "/var")
-	wantTasksFor(a, "")
-	wantText(a.Must("task", "add", "/var", "--to", "nas-b", "--every", "1h", "--dry-run"), warning)
-	wantText(a.Must("protect", "/var", "--dry-run"), warning)
+	a.Refuses(problem.ExitUsage, warning, "protect", "/var", "--yes")
+	a.Refuses(problem.ExitUsage, warning, "task", "add", "/var", "--to", "nas-b", "--every", "1h")
+	a.Refuses(problem.ExitUsage, warning, "policy", "add", "var", "--share", "@/var", "--to", "nas-b", "--every", "1h")
 	file := filepath.Join(a.Dir, "apply.toml")
 	for _, table := range []string{
 		"[[task]]\nshare = '@/var'\nto = 'nas-b'\nevery = '1h'\n",
@@ -108,44 +113,42 @@ func TestProtect_KeysGoToAPoolOnlyByName(t *testing.T) {
 		if err := os.WriteFile(file, []byte(table), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		wantText(a.Must("apply", file, "--dry-run"), warning)
+		a.Refuses(problem.ExitUsage, warning, "apply", file, "--yes")
 	}
-
-	wantText(a.Must("protect", "/var"), warning)
-	a.Must("sync")
-	if !lab.HasKeyOf(a, b) {
-		t.Fatal("nas-b lacks the share that was named")
-	}
-	exposed := exposure(a)
-	if exposed.Level != control.Degraded || exposed.Subject != "nas-b:tank" || len(exposed.Hints) != 3 {
-		t.Fatalf("status reports %+v", exposed)
-	}
-	a.Must("notice", "dismiss", "keys.exposed")
+	wantTasksFor(a, "")
 	if clone := warningOf(a, "share.holds_keys"); clone.Level != control.Degraded {
 		t.Errorf("for the clone without a copy, status reports %+v", clone)
 	}
 	a.Must("notice", "dismiss", "share.holds_keys")
 	a.Must("status", "--check")
-	a.Must("notice", "dismiss", "keys.exposed", "--undo")
-
-	paste(a, exposed.Hints[0])
-	if left := exposure(a); len(left.Hints) != 2 {
-		t.Errorf("with the replica still there, status reports %+v", left)
-	}
-	paste(b, exposed.Hints[1])
-	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure(a).Code == "" })
 	if lab.HasKeyOf(a, b) {
-		t.Error("nas-b still has the key")
+		t.Error("nas-b has the key")
 	}
 }
 
 //test:full
-func TestKeys_AddingATaskOrPolicyWarnsWithoutAsking(t *testing.T) {
+func TestKeys_MovedIntoACopiedShareStayHere(t *testing.T) {
 	t.Parallel()
-	a, _ := pairOn(t, distro.OpenSUSE)
-	const warning = "@/var contains the keys of btrmesh"
-	a.Proceeds(warning, "task", "add", "/var", "--to", "nas-b", "--every", "1h")
-	a.Proceeds(warning, "policy", "add", "var", "--share", "@/var", "--to", "nas-b", "--every", "1h")
+	a, b := pairOn(t, distro.OpenSUSE)
+	a.Must("protect", "photos")
+	a.Must("sync")
+	inShare := filepath.Join(a.Pool.Path(), "photos", "state")
+	a.Kill(syscall.SIGTERM)
+	lab.MustRun(t, "cp", "-a", a.System.Path(distro.StateDir), inShare)
+	a.System.Bind(inShare, distro.StateDir)
+	a.Start()
+	if out, diag, code := a.Run("sync"); code == 0 || !strings.Contains(out+diag, "photos contains the keys of btrmesh") {
+		t.Errorf("sync exits with %d:\n%s%s", code, out, diag)
+	}
+	moveState(a)
+	lab.MustRun(t, "sh", "-ec", `rm -r "$0"/*`, inShare)
+	a.Eventually(lab.Patience, "the copies continue", func() bool {
+		_, _, code := a.Run("sync")
+		return code == 0
+	})
+	if lab.HasKeyOf(a, b) {
+		t.Error("nas-b has the key")
+	}
 }
 
 func warningOf(a *lab.Appliance, code string) control.Condition {
@@ -186,10 +189,11 @@ func moveState(a *lab.Appliance) {
 //test:full
 func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
 	t.Parallel()
-	a, b := pairOn(t, distro.OpenSUSE)
+	a, b := pairStartedBy(t, distro.OpenSUSE, func(a *lab.Appliance) { a.StartRelease(lab.Release{Commit: "e39943f6"}) })
 	lab.MustRun(t, "btrfs", "subvolume", "delete", a.System.Top("@/var/lib/machines"))
-	a.Must("protect", "/var")
+	a.Must("protect", "/var") // 1.3.0 sent the keys by name
 	a.Must("sync")
+	a.Upgrade()
 	moveState(a)
 	if hidden := exposure(a); len(hidden.Hints) != 3 {
 		t.Fatalf("while the mount hides the original, status reports %+v", hidden)
@@ -211,7 +215,7 @@ func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
 }
 
 //test:full
-func TestKeysExposed_CoversClones(t *testing.T) {
+func TestKeys_ClonesGoOnlyToAVault(t *testing.T) {
 	t.Parallel()
 	a, b := pairOn(t, distro.OpenSUSE)
 	lab.MustRun(t, "btrfs", "subvolume", "delete", a.System.Top("@/var/lib/machines"))
@@ -233,13 +237,5 @@ func TestKeysExposed_CoversClones(t *testing.T) {
 		t.Errorf("with a copy in a vault, status reports %+v", exposed)
 	}
 
-	a.Must("task", "add", "/mnt2/clone", "--to", "nas-b", "--every", "1h")
-	a.Must("sync")
-	exposed := exposure(a)
-	if len(exposed.Hints) != 3 || !lab.HasKeyOf(a, b) {
-		t.Fatalf("with a readable copy of the clone, status reports %+v", exposed)
-	}
-	paste(a, exposed.Hints[0])
-	paste(b, exposed.Hints[1])
-	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure(a).Code == "" })
+	a.Refuses(problem.ExitUsage, "contains the keys", "task", "add", "/mnt2/clone", "--to", "nas-b", "--every", "1h")
 }

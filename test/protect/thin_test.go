@@ -183,7 +183,7 @@ func TestThin_MakesRoomInAQuota(t *testing.T) {
 //test:full
 func TestThin_SparesTheSharesOfOtherPolicies(t *testing.T) {
 	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
-		p.a.MustEditPolicy(control.SetPolicy{Exclude: []string{"music"}, Set: thinTo("last=1")})
+		p.a.MustEditPolicy(control.SetPolicy{Exclude: []string{"music*"}, Set: thinTo("last=1")})
 		p.fill(5, 48*time.Hour)
 		p.a.NewShare("music", map[string]string{"song": meshtest.Blob(99, videoBytes)})
 		add := control.AddTask{Share: "music", To: "nas-b", Pool: "tank"}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/state/task"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
 )
@@ -88,7 +89,9 @@ func TestRecover_AddsADiskThatThePolicyOnTheFirstOneLacks(t *testing.T) {
 		disks := []*meshtest.Volume{meshtest.NewVolume(f.NewFake("home")), meshtest.NewVolume(f.NewFake("work"))}
 		for _, disk := range disks {
 			plugInto(a, disk)
-			a.MustProtect(control.SetPolicy{To: []string{disk.Fake.Path()}})
+			rotation := control.SetPolicy{To: []string{"nas-a:" + disk.Fake.Label()}, Set: task.Patch{AwaySeconds: new(int64(14 * 86400))}}
+			_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: rotation, JoinRotation: true})
+			a.Check(err)
 			a.WantSynced()
 		}
 		a.Halt()

@@ -221,7 +221,7 @@ func TestRecover_RestoresEveryShareOfALongList(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		var patterns []string
 		for i := range 100 {
-			patterns = append(patterns, fmt.Sprint(strings.Repeat("x", 245), i))
+			patterns = append(patterns, fmt.Sprint(strings.Repeat("x", 244), i, "*"))
 		}
 		for i := range shares {
 			a.NewShare(fmt.Sprint("share", i), map[string]string{"number": fmt.Sprint(i)})

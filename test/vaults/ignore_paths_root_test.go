@@ -35,10 +35,10 @@ func (a ignoring) makeFiles(names ...string) {
 	}
 }
 
-// ignore protects all shares with some patterns, and returns the output.
+// ignore protects all shares with exactly some patterns, and returns the output.
 func (a ignoring) ignore(patterns ...string) string {
 	a.T.Helper()
-	args := []string{"protect", "--to", "box", "--every", "1h", "--keep-source", "1", "--yes"}
+	args := []string{"protect", "--to", "box", "--every", "1h", "--keep-source", "1", "--yes", "--ignore", "off"}
 	for _, pattern := range patterns {
 		args = append(args, "--ignore", pattern)
 	}

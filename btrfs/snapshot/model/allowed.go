@@ -3,6 +3,8 @@ package model
 import (
 	"slices"
 	"strings"
+
+	"btrmesh/internal/spelling"
 )
 
 // AllowedShares is the list of shares in a grant. The zero value allows every share.
@@ -14,7 +16,7 @@ type AllowedShares struct {
 
 // Allows reports whether a replica may have the given name. A listed share includes the subvolumes inside it.
 func (a AllowedShares) Allows(replica string) bool {
-	if len(a.Names) == 0 || slices.Contains(a.Names, replica) {
+	if len(a.Names) == 0 || spelling.Contains(a.Names, replica) {
 		return true
 	}
 	return !a.ExactOnly && slices.ContainsFunc(a.Names, func(listed string) bool { return encloses(listed, replica) })
@@ -28,6 +30,8 @@ func (a AllowedShares) RefusesPart(replica string) bool {
 // encloses reports whether inner is nested in outer. A relayed name ends with its sources, so photos@nas-a
 // encloses photos/raw@nas-a.
 func encloses(outer, inner string) bool {
+	outer = spelling.Compose(outer)
+	inner = spelling.Compose(inner)
 	for i, c := range outer {
 		if c == '@' && strings.HasPrefix(inner, outer[:i]+"/") && strings.HasSuffix(inner, outer[i:]) {
 			return true

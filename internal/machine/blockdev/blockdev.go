@@ -25,6 +25,31 @@ func (d Disk) Image() string {
 // OfBtrfs returns the disk of the mounted btrfs with the given UUID.
 func OfBtrfs(uuid string) Disk { return only(entriesOf("/sys/fs/btrfs/" + uuid + "/devices")) }
 
+// IsEncrypted reports whether dm-crypt lies beneath every device of the mounted btrfs with the given UUID.
+func IsEncrypted(uuid string) bool {
+	return allEncrypted(entriesOf("/sys/fs/btrfs/" + uuid + "/devices"))
+}
+
+// allEncrypted reports whether there are devices, and each is encrypted or lies only on encrypted ones.
+func allEncrypted(devices []string) bool {
+	for _, device := range devices {
+		dir, err := filepath.EvalSymlinks(device)
+		if err != nil {
+			return false
+		}
+		if _, err := os.Stat(dir + "/partition"); err == nil {
+			dir = filepath.Dir(dir)
+		}
+		id, _ := os.ReadFile(dir + "/dm/uuid") // only the device mapper has it
+		kind, isCryptsetup := strings.CutPrefix(string(id), "CRYPT-")
+		encrypts := isCryptsetup && !strings.HasPrefix(kind, "INTEGRITY") && !strings.HasPrefix(kind, "VERITY")
+		if !encrypts && !allEncrypted(entriesOf(dir+"/slaves")) {
+			return false
+		}
+	}
+	return len(devices) > 0
+}
+
 // OfDevice returns the disk of a device that the kernel has named, such as /dev/loop0p1.
 func OfDevice(device string) Disk { return beneath("/sys/class/block/" + filepath.Base(device)) }
 

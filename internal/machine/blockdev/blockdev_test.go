@@ -1,6 +1,7 @@
 package blockdev
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,6 +26,28 @@ func TestOnly_FollowsStackedDevices(t *testing.T) {
 	} {
 		if got := only(strings.Fields(devices)); got != want {
 			t.Errorf("%q: got %q, want %q", devices, got, want)
+		}
+	}
+}
+
+func TestAllEncrypted_FollowsStackedDevices(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for device, id := range map[string]string{"sda": "", "luks": "CRYPT-LUKS2-1", "checked": "CRYPT-INTEGRITY-1", "lvm": "LVM-1", "mixed": "LVM-2"} {
+		err := errors.Join(os.MkdirAll(device+"/slaves", 0o755), os.Mkdir(device+"/dm", 0o755))
+		if err := errors.Join(err, os.WriteFile(device+"/dm/uuid", []byte(id), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, link := range [][2]string{{"luks", "sda"}, {"checked", "sda"}, {"lvm", "luks"}, {"mixed", "luks"}, {"mixed", "sda"}} {
+		if err := os.Symlink("../../"+link[1], link[0]+"/slaves/"+link[1]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for devices, want := range map[string]bool{
+		"luks": true, "lvm": true, "luks lvm": true, "sda": false, "checked": false, "mixed": false, "luks sda": false, "": false,
+	} {
+		if got := allEncrypted(strings.Fields(devices)); got != want {
+			t.Errorf("%q: got %t, want %t", devices, got, want)
 		}
 	}
 }

@@ -185,6 +185,7 @@ func New(a Appliance) *Set {
 		Steps: a.Steps, Fresh: a.Fresh, Limits: a.Limits, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Placing: placing, Inventory: s.Inventory, Hooks: a.Hooks, Offer: a.Offer,
 		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, VaultJobs: s.VaultJobs, Guard: s.Guard, Forecast: forecast,
+		Keys: a.Machine.Keys,
 	})
 	s.Target = target.New(target.Deps{
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
@@ -213,7 +214,7 @@ func New(a Appliance) *Set {
 	s.Tasks = tasks.New(tasks.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone,
-		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview, Question: s.VaultJobs.Question,
+		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview, Question: s.VaultJobs.Question, Keys: a.Machine.Keys,
 		RequestRound:     s.Source.RequestRound,
 		VaultOutage:      s.VaultJobs.Outage,
 		MayTakeBack:      s.Source.MayTakeBack,

@@ -52,15 +52,13 @@ type planner struct {
 	options optionValues // in the order of names.Options
 	absent  []Options
 
-	listsHolders bool       // the manifest has [[appliance]] tables, so its policies accept no others
-	unconfirmed  []certs.ID // of those with the key recovered
-	strangers    []Appliance
+	unconfirmed []certs.ID // the [[appliance]] tables with the key recovered
+	strangers   []Appliance
 }
 
 // plan orders tasks before policies, which count them as copies. Every step takes effect at once, so holders are
 // restricted first, and admitted only after the existing policies have been edited.
 func (p *planner) plan(ctx context.Context, m Manifest) error {
-	p.listsHolders = len(m.Appliances) > 0
 	if err := p.readState(ctx); err != nil {
 		return err
 	}
@@ -232,7 +230,6 @@ func (p *planner) planPolicy(ctx context.Context, table Policy, exists bool) (st
 	if _, req.Exceptions, err = p.exceptionsOf(table.Name); err != nil {
 		return step{}, err
 	}
-	req.KeepHolders = p.listsHolders
 	req.Unconfirmed = p.unconfirmed
 	set := p.Policies.Add
 	if exists {

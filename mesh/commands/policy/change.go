@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -23,7 +22,6 @@ import (
 type Change struct {
 	Status
 	Unchanged bool
-	Accepted  []certs.ID // the holders that this change trusts for the first time
 	Placed    []Placed
 	Demands   []placement.Demand
 	Archived  []string         // names of tasks
@@ -72,15 +70,18 @@ func (svc *Service) storeNew(ctx context.Context, r *records, req Request, dry b
 	if err != nil {
 		return Change{}, err
 	}
-	accepted, err := svc.takeConsent(ctx, r, req, p, dry)
-	if err != nil {
+	svc.look(ctx, r)
+	if p, err = svc.scoped(ctx, *r, state.Policy{}, p, req); err != nil {
+		return Change{}, err
+	}
+	if err := svc.confirmTargets(r, req, dry); err != nil {
 		return Change{}, err
 	}
 	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
 		return Change{}, fmt.Errorf("store policy: %w", err)
 	}
 	r.policies = append(r.policies, p)
-	return Change{Status: Status{Policy: p}, Accepted: accepted}, nil
+	return Change{Status: Status{Policy: p}}, nil
 }
 
 // account returns the new settings of the revised tasks, and what they lose.
@@ -101,10 +102,15 @@ func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, er
 		return Change{}, err
 	}
 	defer done()
-	if p, err := r.find(req.Name); err == nil { // edit reports a missing policy
-		req = withPresentPool(req, p, r.tasksOf(p.Name))
+	svc.look(ctx, &r)
+	p, err := r.find(req.Name)
+	if err != nil {
+		return Change{}, err
 	}
-	return svc.edit(ctx, r, req, dry)
+	if req, err = r.withWholeLists(req, p); err != nil {
+		return Change{}, err
+	}
+	return svc.edit(ctx, r, withPresentPool(req, p, r.tasksOf(p.Name)), dry)
 }
 
 func (svc *Service) edit(ctx context.Context, r records, req Request, dry bool) (Change, error) {
@@ -117,6 +123,7 @@ func (svc *Service) edit(ctx context.Context, r records, req Request, dry bool) 
 
 // storeEdit changes a policy and its tasks in r and, unless dry is set, in the store. It does not reconcile.
 func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry bool) (Change, error) {
+	svc.look(ctx, r)
 	old, err := r.find(req.Name)
 	if err != nil {
 		return Change{}, err
@@ -125,17 +132,21 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	if err != nil {
 		return Change{}, err
 	}
+	if p, err = svc.scoped(ctx, *r, old, p, req); err != nil {
+		return Change{}, err
+	}
 	d := draft{policies: []state.Policy{p}, exceptions: req.Exceptions}
 	revisions, err := r.plan(d)
 	if err != nil {
 		return Change{}, err
 	}
-	change := Change{Status: Status{Policy: p}, Unchanged: SameRules(old, p) && old.Disabled == p.Disabled && len(revisions) == 0}
+	change := Change{Status: Status{Policy: p}}
+	change.Unchanged = SameRules(old, p) && sameLists(old, p) && old.Disabled == p.Disabled && len(revisions) == 0
 	if change.Unchanged {
 		return change, nil
 	}
 	if !sameSelection(old, p) { // a setting, or a script that repeats or pauses a policy, must not accept anyone
-		if change.Accepted, err = svc.takeConsent(ctx, r, req, p, dry); err != nil {
+		if err := svc.confirmTargets(r, req, dry); err != nil {
 			return Change{}, err
 		}
 	}

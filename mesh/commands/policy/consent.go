@@ -89,20 +89,13 @@ func (r records) isPaused(t state.Task) bool {
 	return i >= 0 && r.policies[i].Disabled
 }
 
-// takeConsent records the trust that a request for p implies. It returns the granters that it has accepted.
-func (svc *Service) takeConsent(ctx context.Context, r *records, req Request, p state.Policy, dry bool) ([]certs.ID, error) {
-	if err := svc.confirmTargets(r, req, dry); err != nil {
-		return nil, err
-	}
-	if req.KeepHolders {
-		return nil, nil
-	}
-	return svc.acceptGranters(ctx, r, p, dry)
-}
-
 // confirmTargets records that the owner has named the targets, if only a recovery had done so.
 func (svc *Service) confirmTargets(r *records, req Request, dry bool) error {
-	for _, to := range req.Targets {
+	named := req.Targets
+	if len(req.Add.Targets)+len(req.Remove.Targets) > 0 { // the others were in the list already
+		named = req.Add.Targets
+	}
+	for _, to := range named {
 		if !r.peer(to.Appliance).NamedByRecovery || slices.Contains(req.Unconfirmed, to.Appliance) {
 			continue
 		}
@@ -130,62 +123,19 @@ func (svc *Service) holdersOf(r records, p state.Policy) []certs.ID {
 	return holders
 }
 
-// acceptGranters trusts the undecided members that grant a pool now, if p chooses its own targets.
-// It returns them.
-func (svc *Service) acceptGranters(ctx context.Context, r *records, p state.Policy, dry bool) ([]certs.ID, error) {
-	if len(p.Targets) > 0 {
-		return nil, nil
-	}
-	o := svc.observeMembers(*r)
-	o.Holders = slices.DeleteFunc(o.Holders, func(h placement.Holder) bool { return h.Trust != state.TrustUndecided })
-	undecided := slices.Clone(o.Holders)
-	answers := r.answers
-	if answers == nil {
-		answers = map[certs.ID]*wire.Info{}
-	}
-	o.Holders = slices.DeleteFunc(o.Holders, func(h placement.Holder) bool {
-		_, wasAsked := answers[h.ID]
-		return wasAsked
-	})
-	for i, info := range svc.askHolders(ctx, o, peers.AskTimeout) {
-		answers[o.Holders[i].ID] = info
-	}
-	var accepted []certs.ID
-	for _, h := range undecided {
-		grants := answers[h.ID] != nil && slices.ContainsFunc(answers[h.ID].Pools, isGrantedByName)
-		if !grants {
-			continue
-		}
-		if err := svc.changePeer(r, h.ID, dry, func(p *state.Peer) { p.Trust = state.TrustGiven }); err != nil {
-			return nil, err
-		}
-		if !dry {
-			svc.Log.Info("holder trusted", "peer", svc.Peers.NameOf(h.ID), "policy", p.Name)
-		}
-		accepted = append(accepted, h.ID)
-	}
-	return accepted, nil
-}
-
 // hasGranter reports whether a new policy that chooses its own targets would find another appliance now.
 func (svc *Service) hasGranter(ctx context.Context, r records) bool {
 	o := svc.observeMembers(r)
 	o.Holders = seq.Filter(o.Holders, func(h placement.Holder) bool {
-		mayBeTrusted := h.Trust == state.TrustUndecided || h.Trust == state.TrustGiven
-		return h.ID != svc.Me && mayBeTrusted && !h.Draining
+		return h.ID != svc.Me && h.Trust == state.TrustGiven && !h.Draining
 	})
-	for i, info := range svc.askHolders(ctx, o, peers.AskTimeout) {
-		isTrusted := o.Holders[i].Trust == state.TrustGiven
-		accepts := func(p wire.PoolInfo) bool { return isGrantedByName(p) || (isTrusted && p.Grant.Granted) }
-		if info != nil && slices.ContainsFunc(info.Pools, accepts) {
+	for _, info := range svc.askHolders(ctx, o, peers.AskTimeout) {
+		if info != nil && slices.ContainsFunc(info.Pools, func(p wire.PoolInfo) bool { return p.Grant.Granted }) {
 			return true
 		}
 	}
 	return false
 }
-
-// isGrantedByName ignores a grant for all members, which nobody has arranged for this appliance.
-func isGrantedByName(p wire.PoolInfo) bool { return p.Grant.Granted && !p.Grant.ForAll }
 
 // TrustChange is the result of SetTrust.
 type TrustChange struct {

@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/state"
@@ -18,7 +19,7 @@ type Exception struct {
 
 // Matches reports whether e concerns the copy that t makes.
 func (e Exception) Matches(t state.Task) bool {
-	isShare := e.Share == t.Share || e.Share == t.PoolName+":"+t.Share
+	isShare := spelling.Equal(e.Share, t.Share) || spelling.Equal(e.Share, t.PoolName+":"+t.Share)
 	return isShare && (e.Place.Appliance.IsZero() || sendsTo(t, e.Place))
 }
 

@@ -14,12 +14,13 @@ func (svc *Service) Exclude(ctx context.Context, share placement.Share, dry bool
 		return nil, err
 	}
 	defer done()
+	svc.look(ctx, &r)
 	var changed []string
 	for _, p := range slices.Clone(r.policies) {
 		if !placement.Selects(p, share) {
 			continue
 		}
-		req := Request{Name: p.Name, Exclude: append(slices.Clone(p.Exclude), literals(share)[0]), KeepHolders: true}
+		req := Request{Name: p.Name, Exclude: append(slices.Clone(p.Exclude), literals(share)[0]), excludesDeleted: true}
 		if _, err := svc.storeEdit(ctx, &r, req, dry); err != nil {
 			return nil, err
 		}

@@ -38,7 +38,9 @@ func (svc *Service) ByProducts() []ByProduct {
 }
 
 // withheldReasons are those for which a policy leaves out an ordinary subvolume without being told to.
-var withheldReasons = []placement.SkipReason{placement.System, placement.OwnState, placement.HoldsKeys, placement.RockstorReplica}
+var withheldReasons = []placement.SkipReason{
+	placement.System, placement.OwnState, placement.HoldsKeys, placement.RockstorReplica, placement.OtherPool,
+}
 
 // Withheld returns the shares that the last reconciliation left without a copy for one of the withheldReasons.
 func (svc *Service) Withheld() []placement.Skipped {

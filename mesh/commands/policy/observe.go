@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/wallclock"
@@ -29,25 +30,29 @@ const reconnectTime = 2 * time.Minute
 // observation is the input of one reconciliation.
 type observation struct {
 	placement.World
-	tasks  []placement.Task
-	shares map[btrfs.UUID]localShare
-	unseen []certs.ID // members that are not yet known to be online or offline
+	tasks    []placement.Task
+	policies []state.Policy // all of them, with today's names
+	shares   map[btrfs.UUID]localShare
+	unseen   []certs.ID // members that are not yet known to be online or offline
 }
 
 type localShare struct {
 	btrfs.Share
 	pool     *pools.Pool // closed; only its name and UUID are used
 	original btrfs.UUID  // the subvolume that btrmesh restored it from, if any
+	id       btrfs.UUID  // the ID of the share that a restore has made it the successor of, if any
 	promoted bool        // a replica in the pool says so
 	live     bool        // a rollback made it, or it was promoted, even if that replica has been deleted since
 	hasKeys  bool
 	isState  bool
 }
 
-// observe gathers everything but sizes and free space, which need the disks and the network.
+// observe gathers everything but sizes and free space, which need the disks and the network. It gives the policies in r
+// today's names, in place.
 func (svc *Service) observe(ctx context.Context, r records) *observation {
 	o := svc.observeMembers(r)
-	svc.Pools.Each(ctx, func(pool *pools.Pool) error {
+	views := svc.Pools.List()
+	unread := svc.Pools.EachOf(ctx, views, func(pool *pools.Pool) error {
 		contents, err := svc.readPool(ctx, pool, r.tasks)
 		if err != nil {
 			return err // a partial list would break up sets
@@ -76,7 +81,31 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		}
 		return nil
 	})
+	o.Pools = svc.localPools(views, unread, r.tasks)
+	for i, p := range r.policies {
+		r.policies[i] = placement.Follow(p, o.World, o.tasks)
+	}
+	o.policies = r.policies
 	return o
+}
+
+// localPools describes the listed pools, and the unplugged disks to which tasks send.
+func (svc *Service) localPools(views []pools.View, unread []model.Gap, tasks []state.Task) (list []placement.LocalPool) {
+	for _, v := range views {
+		list = append(list, placement.LocalPool{
+			ProtectedPool: state.ProtectedPool{Name: v.Name, Disk: v.UUID},
+			IsRead:        !slices.ContainsFunc(unread, func(g model.Gap) bool { return g.Pool == v.Name }),
+			IsOwn:         len(svc.Pools.Want) > 0 || v.There.Owner == svc.Pools.Me,
+		})
+	}
+	for _, t := range tasks {
+		isListed := func(pool placement.LocalPool) bool { return pool.Name == t.TargetPool || pool.Disk == t.TargetDisk }
+		sendsToDisk := t.Target == svc.Me && t.Phase != task.Archived && !model.IsVault(t.TargetPool)
+		if sendsToDisk && !slices.ContainsFunc(list, isListed) {
+			list = append(list, placement.LocalPool{ProtectedPool: state.ProtectedPool{Name: t.TargetPool, Disk: t.TargetDisk}})
+		}
+	}
+	return list
 }
 
 // isReplacement reports whether the owner can adopt pool in place of a missing one that enabled tasks wait for.

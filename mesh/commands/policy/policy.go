@@ -29,7 +29,6 @@ import (
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
 	"btrmesh/state/task"
-	"btrmesh/stream/wire"
 )
 
 // Interval is the time between two reconciliations.
@@ -85,11 +84,14 @@ type records struct {
 	peers    []state.Peer
 	places   map[state.PolicyTarget]task.Layer // those with settings of their own
 
-	exceptions   map[string][]Exception  // by policy, for the tasks that are added
-	asked        *wish                   // if not nil, the added tasks that it names get its settings
-	answers      map[certs.ID]*wire.Info // if not nil, acceptGranters asks each member once; see askHolders
-	plannedPools []string                // see Request.PlannedPools
-	remeasure    bool                    // the owner is told whether the shares fit, so their sizes must be current
+	exceptions   map[string][]Exception // by policy, for the tasks that are added
+	asked        *wish                  // if not nil, the added tasks that it names get its settings
+	plannedPools []string               // see Request.PlannedPools
+	remeasure    bool                   // the owner is told whether the shares fit, so their sizes must be current
+
+	asRead   []state.Policy    // the policies before any change; see storeLists
+	observed *observation      // see look
+	named    []placement.Share // by the operands of Protect
 }
 
 func readRecords(tx *state.Tx) (records, error) {
@@ -109,7 +111,7 @@ func readRecords(tx *state.Tx) (records, error) {
 	if err != nil {
 		return records{}, fmt.Errorf("read places: %w", err)
 	}
-	r := records{policies: policies, tasks: all, peers: known, places: map[state.PolicyTarget]task.Layer{}}
+	r := records{policies: policies, asRead: slices.Clone(policies), tasks: all, peers: known, places: map[state.PolicyTarget]task.Layer{}}
 	for _, p := range places {
 		r.places[p.ID] = p.Settings
 	}

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ type poolContents struct {
 // boundTask is a task that replicates a share, as its next run will leave it.
 type boundTask struct {
 	state.Task
+	id     btrfs.UUID // of its share
 	role   state.Role
 	former []btrfs.UUID // see state.Share
 }
@@ -84,7 +86,7 @@ func (svc *Service) bindTasks(
 			continue
 		}
 		record := table.Of(t)
-		b := boundTask{Task: t, role: record.Role, former: record.Former}
+		b := boundTask{Task: t, id: record.ID, role: record.Role, former: record.Former}
 		mayRun := t.Enabled || (lifecycle.PhaseOf(t) == task.Disabled && !t.Recovering)
 		mayHaveMoved := byName[t.Share] != t.ShareUUID || record.Renamed.From != ""
 		if mayRun && mayHaveMoved {
@@ -134,10 +136,14 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 		if err != nil {
 			return poolContents{}, fmt.Errorf("read the origin of %s: %w", s.Name, err)
 		}
-		c.shares = append(c.shares, localShare{
+		local := localShare{
 			Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID], live: restoration.Promoted || restoration.InPlace,
 			hasKeys: svc.Keys.AreIn(pool, s), isState: svc.Keys.IsStateVolume(s.UUID),
-		})
+		}
+		if restoration.Promoted {
+			local.id = restoration.ShareID()
+		}
+		c.shares = append(c.shares, local)
 	}
 	for _, t := range bound {
 		if shares.HasMoved(t.role) {
@@ -183,9 +189,17 @@ func (c poolContents) describeReadOnly() []placement.Share {
 func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.View) []placement.Share {
 	h := newHistory(c.tasks, inv)
 	swaps := swapFiles()
+	ids := map[btrfs.UUID]btrfs.UUID{}
+	for _, t := range c.tasks {
+		if t.Phase != task.Archived {
+			ids[t.ShareUUID] = t.id
+		}
+	}
 	var list []placement.Share
 	for _, s := range c.shares {
 		share := c.describe(s.Share)
+		share.ID = cmp.Or(ids[s.UUID], s.id)
+		share.IsClone = !s.MadeFrom.IsZero() || !s.original.IsZero()
 		share.Swap = holdsAny(s.Share, swaps)
 		for _, vault := range seq.Filter(places, func(v pools.View) bool { return v.StoredOn == share.Pool }) {
 			share.VaultsBeside = append(share.VaultsBeside, vault.Name)

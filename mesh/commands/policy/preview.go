@@ -4,10 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/certs"
 	"btrmesh/state"
 	"btrmesh/state/task"
-	"btrmesh/stream/wire"
 )
 
 // Preview validates many requests against one reading of the state. The cost of each does not depend on the
@@ -17,7 +15,7 @@ type Preview struct {
 	policies map[string]state.Policy
 	tasks    map[string][]state.Task // by policy
 	peers    []state.Peer            // with implied trust
-	answers  map[certs.ID]*wire.Info
+	observed *observation
 	places   map[state.PolicyTarget]task.Layer
 }
 
@@ -28,7 +26,9 @@ func (svc *Service) Preview(ctx context.Context) (*Preview, error) {
 		return nil, err
 	}
 	defer done()
-	p := &Preview{svc: svc, policies: map[string]state.Policy{}, tasks: map[string][]state.Task{}, answers: map[certs.ID]*wire.Info{}}
+	p := &Preview{svc: svc, policies: map[string]state.Policy{}, tasks: map[string][]state.Task{}}
+	svc.look(ctx, &r)
+	p.observed = r.observed
 	p.places = r.places
 	for _, stored := range r.policies {
 		p.policies[stored.Name] = stored
@@ -53,7 +53,7 @@ func (p *Preview) Has(name string) bool {
 // Set is a dry run of Edit if the policy exists, and else of Add. It places no copies, so the result has
 // neither Placed, Loss nor the state of the shares.
 func (p *Preview) Set(ctx context.Context, req Request) (Change, error) {
-	r := records{peers: slices.Clone(p.peers), answers: p.answers, places: p.places}
+	r := records{peers: slices.Clone(p.peers), observed: p.observed, places: p.places}
 	req.IsAccounted = true
 	stored, exists := p.policies[req.Name]
 	if !exists {

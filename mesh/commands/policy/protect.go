@@ -67,8 +67,11 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	req.Targets = withPools(req, r.tasks)
 	r.plannedPools = req.PlannedPools
 	r.remeasure = true
-	o := svc.observe(ctx, r)
-	w := wish{Request: req, shares: shares, policies: r.policies, tasks: r.tasks, present: placement.Reconcile(r.policies, o.World, o.tasks)}
+	r.named = shares
+	svc.look(ctx, &r)
+	w := wish{Request: req, shares: shares, policies: r.policies, tasks: r.tasks, observed: r.observed}
+	coversMore := w.coverPools(r)
+	w.present = placement.Reconcile(r.policies, r.observed.World, r.observed.tasks)
 	w.hasPeers = len(svc.Peers.Others()) > 0
 	var result Protected
 	if w.hasSetting() && !w.protectsNothing() {
@@ -79,8 +82,7 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	if err != nil {
 		return Protected{}, err
 	}
-	isRequested := func(pattern string) bool { return slices.Contains(cleanPatterns(req.Exclude), pattern) }
-	result.Unmet.Folders = seq.Filter(result.Unmet.Folders, isRequested)
+	result.Unchanged = result.Unchanged && !coversMore
 	return result, nil
 }
 

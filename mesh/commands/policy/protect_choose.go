@@ -17,6 +17,7 @@ type wish struct {
 	policies []state.Policy
 	tasks    []state.Task
 	present  placement.Result
+	observed *observation
 	rotation *state.Policy // that the targets join; usually nil
 	hasPeers bool
 	passOver []state.Policy // they stand in for no peer, although they may name a pool
@@ -129,7 +130,15 @@ func (w wish) isCoveredBy(p state.Policy) bool {
 	if len(p.Shares) > 0 && w.isForAll() {
 		return false
 	}
-	return len(w.missingPatterns(p)) == 0
+	return len(w.missingPatterns(p)) == 0 && !w.namesOtherPool(p)
+}
+
+// namesOtherPool reports whether a requested pattern names shares that p leaves out because of their pool.
+func (w wish) namesOtherPool(p state.Policy) bool {
+	return slices.ContainsFunc(w.present.Skipped, func(s placement.Skipped) bool {
+		isRequested := slices.ContainsFunc(w.Shares, s.Share.IsInPoolOf) && placement.Selects(state.Policy{Shares: w.Shares}, s.Share)
+		return s.Policy == p.Name && s.Reason == placement.OtherPool && isRequested
+	})
 }
 
 // isWholeOf reports whether p selects the requested shares and no others.
@@ -138,7 +147,7 @@ func (w wish) isWholeOf(p state.Policy) bool {
 		return w.isForAll()
 	}
 	isRequested := func(pattern string) bool {
-		isName := slices.ContainsFunc(w.shares, func(s placement.Share) bool { return slices.Contains(literals(s), pattern) })
+		isName := slices.ContainsFunc(w.shares, func(s placement.Share) bool { return s.IsCalled(pattern) })
 		return isName || slices.Contains(cleanPatterns(w.Shares), pattern)
 	}
 	return w.canJoin(p) && !slices.ContainsFunc(p.Shares, func(pattern string) bool { return !isRequested(pattern) })
@@ -174,6 +183,9 @@ func (w wish) needsNaming(p state.Policy, s placement.Share) bool {
 
 // canJoin reports whether p can be made to select the requested shares without selecting others.
 func (w wish) canJoin(p state.Policy) bool {
+	if len(p.Shares) == 0 && w.namesOtherPool(p) {
+		return false
+	}
 	exclusions := state.Policy{Exclude: w.remainingExclusions(p)}
 	return !slices.ContainsFunc(w.shares, func(s placement.Share) bool {
 		return !placement.Selects(exclusions, s) || (len(p.Shares) == 0 && w.needsNaming(p, s))
@@ -183,7 +195,7 @@ func (w wish) canJoin(p state.Policy) bool {
 // remainingExclusions returns the exclusions of p without those that name exactly one requested share.
 func (w wish) remainingExclusions(p state.Policy) []string {
 	return seq.Filter(p.Exclude, func(pattern string) bool {
-		return !slices.ContainsFunc(w.shares, func(s placement.Share) bool { return slices.Contains(literals(s), pattern) })
+		return !slices.ContainsFunc(w.shares, func(s placement.Share) bool { return s.IsCalled(pattern) })
 	})
 }
 

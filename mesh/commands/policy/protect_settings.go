@@ -38,7 +38,8 @@ func makesCopy(t state.Task) bool {
 // names reports whether the request concerns the copy that t makes.
 func (w wish) names(t state.Task) bool {
 	isPlace := len(w.Targets) == 0 || sendsToAny(t, w.Targets)
-	return makesCopy(t) && isPlace && w.namesPolicy(t.Policy) && selectsShareOf(state.Policy{Shares: w.patterns()}, t)
+	isShare := placement.Selects(state.Policy{Shares: w.patterns()}, w.observed.shareOf(t))
+	return makesCopy(t) && isPlace && w.namesPolicy(t.Policy) && isShare
 }
 
 // namesPolicy reports whether the request concerns the copies of a policy. With places, it concerns those of any.
@@ -73,11 +74,12 @@ func (w wish) missingCopies() (_ wish, exists bool) {
 		return w, true
 	}
 	lacksCopy := func(pattern string) bool {
-		return !slices.ContainsFunc(named, func(t state.Task) bool { return selectsShareOf(state.Policy{Shares: []string{pattern}}, t) })
+		selection := state.Policy{Shares: []string{pattern}}
+		return !slices.ContainsFunc(named, func(t state.Task) bool { return placement.Selects(selection, w.observed.shareOf(t)) })
 	}
 	w.Shares = seq.Filter(cleanPatterns(w.Shares), lacksCopy)
 	w.shares = seq.Filter(w.shares, func(s placement.Share) bool {
-		return !slices.ContainsFunc(named, func(t state.Task) bool { return t.PoolName == s.PoolName && t.Share == s.Name })
+		return !slices.ContainsFunc(named, func(t state.Task) bool { return w.observed.shareOf(t).IsCalled(literals(s)[0]) })
 	})
 	return w, len(w.Shares)+len(w.shares) > 0
 }
@@ -182,6 +184,8 @@ func (svc *Service) protectWithSettings(ctx context.Context, r records, w wish, 
 			return Protected{}, err
 		}
 		r.remeasure = true
+		r.named = w.shares
+		svc.look(ctx, &r)
 		if result, req, err = svc.storeSettings(ctx, &r, w, false); err != nil {
 			return Protected{}, err
 		}
@@ -285,7 +289,6 @@ func (t *tally) addPolicy(req Request, change Change, isNew bool) {
 		t.OfCopies = true
 	}
 	t.steps++
-	t.Accepted = append(t.Accepted, change.Accepted...)
 	t.Archived = append(t.Archived, change.Archived...)
 	t.Edits = append(t.Edits, change.Edits...)
 }

@@ -78,6 +78,9 @@ func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placemen
 	if dry {
 		return result
 	}
+	if err := svc.storeLists(r); err != nil { // the next reconciliation finds the same renames
+		svc.Log.Error("policies not updated", "err", err)
+	}
 	if len(result.Changes) > 0 {
 		svc.Placing.Store(true)
 		defer svc.WakeUp()

@@ -60,7 +60,7 @@ func (r records) planTask(d draft, t state.Task) (tasks.Revision, error) {
 	}
 	if own >= 0 {
 		edit.Policy = d.policies[own].Settings
-		revision.Commands = commandsFor(t, r.policies[r.indexOf(t.Policy)], d.policies[own])
+		revision.Commands = r.commandsFor(t, r.policies[r.indexOf(t.Policy)], d.policies[own])
 	}
 	if d.asked != nil {
 		edit.Scope = d.asked.scope()
@@ -145,8 +145,8 @@ func (d draft) store(tx *state.Tx) error {
 }
 
 // commandsFor returns how the edit of a policy switches one of its tasks.
-func commandsFor(t state.Task, old, p state.Policy) []lifecycle.Event {
-	share := placement.Share{Name: t.Share, PoolName: t.PoolName}
+func (r records) commandsFor(t state.Task, old, p state.Policy) []lifecycle.Event {
+	share := r.observed.shareOf(t)
 	deselected := placement.Selects(old, share) && !placement.Selects(p, share)
 	retargeted := len(p.Targets) > 0 && !slices.Equal(old.Targets, p.Targets) && !sendsToAny(t, p.Targets)
 	switch phase := lifecycle.PhaseOf(t); {

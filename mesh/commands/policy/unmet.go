@@ -15,7 +15,6 @@ import (
 
 // Unmet lists the parts of a request that do less than the owner may expect.
 type Unmet struct {
-	Folders       []string       // exclusions that name no subvolume, so that files at those paths are still copied
 	OtherPolicies []state.Policy // that the request could have meant, and would have changed
 	OwnTasks      []string       // of the policy, which keep other values than the requested ones
 	OtherTasks    []state.Task   // they count as its copies, but do not belong to it, and have other values too
@@ -43,11 +42,6 @@ func (svc *Service) finishRequest(ctx context.Context, r records, req Request, c
 		}
 	}
 	change.Unmet.OtherTasks = r.tasksThatDiffer(change.Status, req.Set)
-	if len(req.Exclude) > 0 {
-		o := svc.observe(ctx, r)
-		all := slices.Concat(o.Shares, o.ReadOnly)
-		change.Unmet.Folders = seq.Filter(cleanPatterns(req.Exclude), func(pattern string) bool { return mayBeFolder(pattern, all) })
-	}
 	// A form always sends the default.
 	replaces := req.ReplaceAfterSeconds != nil && change.ReplaceAfter > 0 && change.ReplaceAfter != defaultReplaceAfter
 	change.Unmet.ReplaceAfter = replaces && len(change.Targets) > 0
@@ -59,17 +53,6 @@ func (svc *Service) finishRequest(ctx context.Context, r records, req Request, c
 func wouldChange(patch task.Patch, stored task.Settings) bool {
 	wanted := patch.Apply(stored)
 	return setting.Check(&wanted) == nil && len(setting.Changed(stored, wanted)) > 0
-}
-
-// mayBeFolder reports whether a pattern matches no share, or only those beneath a folder of another share.
-func mayBeFolder(pattern string, all []placement.Share) bool {
-	matches := func(pool, name string) bool { return model.MatchesShare([]string{pattern}, pool, name) }
-	outline := placement.Outline(all)
-	return !slices.ContainsFunc(all, func(s placement.Share) bool {
-		node := outline.At(s.PoolName, s.Name)
-		isBeneathMatch := node.Parent() != nil && matches(s.PoolName, node.Dir())
-		return matches(s.PoolName, s.Name) && !isBeneathMatch
-	})
 }
 
 // passedOver returns the other policies that a request without a policy or a target would have changed too.

@@ -7,6 +7,7 @@ import (
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
+	"btrmesh/stream/wire"
 )
 
 // Before trust existed, a policy without targets used any member that granted a pool. The migration of the state marks
@@ -36,3 +37,6 @@ func (svc *Service) inheritTrust(ctx context.Context, r *records) error {
 	}
 	return nil
 }
+
+// isGrantedByName ignores a grant for all members, which nobody has arranged for this appliance.
+func isGrantedByName(p wire.PoolInfo) bool { return p.Grant.Granted && !p.Grant.ForAll }

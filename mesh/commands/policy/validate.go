@@ -21,8 +21,8 @@ import (
 // Limits and defaults of a policy.
 const (
 	maxCopies           = 16
-	MaxPatterns         = 100 // of one policy
-	maxPatternBytes     = 512
+	MaxPatterns         = 100  // of one policy
+	maxPatternBytes     = 4096 // a rename may put any path into a list
 	defaultReplaceAfter = 3 * parse.Day
 )
 
@@ -37,11 +37,11 @@ type Request struct {
 	ReplaceAfterSeconds *int64
 	Enabled             *bool
 	Set                 task.Patch
+	Add, Remove         Entries     // for Edit: they change the lists that result from the fields above
 	Exceptions          []Exception // they also apply to the tasks that the request adds
 
 	IsAccounted bool // the caller takes the account of Change.Edits itself, together with other edits
 
-	KeepHolders bool       // trust no appliance merely because it grants a pool
 	Unconfirmed []certs.ID // Targets that only a recovery has named, so that naming them implies no trust
 
 	JoinRotation bool     // for Protect: add Targets to the first policy that RotatesLocalDisks accepts, if any
@@ -49,6 +49,8 @@ type Request struct {
 	PlannedPools []string // for a dry run of Protect: the pools of the vaults that would be created first
 
 	Initial *task.Settings // for Protect: the settings of a new policy that Set omits; nil for the defaults
+
+	excludesDeleted bool // its exclusions need not exist
 }
 
 // newPolicy returns the policy that a request adds.
@@ -71,11 +73,15 @@ func edited(p state.Policy, req Request) (state.Policy, error) {
 	if err := checkRequest(req); err != nil {
 		return state.Policy{}, err
 	}
+	before := len(p.Shares) + len(p.Exclude) // renames may have added entries beyond the limit
 	if req.All || len(req.Shares) > 0 {
 		p.Shares = cleanPatterns(req.Shares)
 	}
 	if req.Exclude != nil {
 		p.Exclude = cleanPatterns(req.Exclude)
+	}
+	if len(p.Shares)+len(p.Exclude) > max(MaxPatterns, before) {
+		return state.Policy{}, problem.Usage("a policy has at most %d patterns.", MaxPatterns)
 	}
 	if copies := cmp.Or(req.Copies, int64(len(req.Targets))); copies > 0 {
 		p.Copies = copies
@@ -110,8 +116,6 @@ func checkRequest(req Request) error {
 		return problem.Usage("--copies and --to cannot be used together.")
 	case req.Copies < 0 || req.Copies > maxCopies || len(req.Targets) > maxCopies:
 		return problem.Usage("a policy keeps 1 to %d copies.", maxCopies)
-	case len(patterns) > MaxPatterns:
-		return problem.Usage("a policy has at most %d patterns.", MaxPatterns)
 	case after != nil && *after != 0 && (*after < task.MinEverySeconds || *after > setting.MaxEverySeconds):
 		return problem.Usage("--replace-after must be between 1m and 366d, or off.")
 	}

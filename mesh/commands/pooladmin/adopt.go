@@ -57,6 +57,9 @@ func (svc *Service) Adopt(ctx context.Context, v pools.View, dry bool) (Adoption
 		event.PoolAdopted(v.Name, disk.UUID).Publish(svc.Log)
 		svc.Pools.Scan(ctx)
 		svc.Source.NoticeDisks(svc.Me, []wire.PoolInfo{{Name: v.Name, UUID: disk.UUID}})
+		if len(inbound) > 0 { // the disk had a numbered name until the tasks expected it
+			svc.Pools.Scan(ctx)
+		}
 	}
 	return adoption, nil
 }

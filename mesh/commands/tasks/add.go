@@ -324,6 +324,9 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	}
 	context.AfterFunc(ctx, leave) // when the request is answered
 	nt.pool = pool
+	if goesToPool := !req.LocalOnly && !model.IsVault(nt.Task.TargetPool); goesToPool && svc.Keys.AreIn(pool, nt.share) {
+		return nt, shares.RefuseKeys(pool.Name + ":" + nt.share.Name)
+	}
 	if nt.parent, err = svc.parentOf(pool, nt.share); err != nil {
 		return nt, err
 	}

@@ -48,9 +48,9 @@ func followInPolicy(tx *state.Tx, name string, paths *ignored.Paths) error {
 	if err != nil {
 		return err
 	}
-	moved, err := paths.Update(p.Settings)
-	if err != nil || moved == p.Settings {
-		return err
+	moved := paths.Update(p.Settings)
+	if moved == p.Settings {
+		return nil
 	}
 	p.Settings = moved
 	tx.DeferMirror()
@@ -64,10 +64,7 @@ func followInPlaces(tx *state.Tx, paths *ignored.Paths) error {
 	}
 	tx.DeferMirror()
 	for _, p := range places {
-		moved, err := paths.Update(p.Settings.Values)
-		if err != nil {
-			return err
-		}
+		moved := paths.Update(p.Settings.Values)
 		if moved == p.Settings.Values {
 			continue
 		}
@@ -83,9 +80,9 @@ func followInTask(tx *state.Tx, name string, paths *ignored.Paths) error {
 	if err != nil {
 		return err
 	}
-	moved, err := paths.Update(t.Settings)
-	if err != nil || moved == t.Settings {
-		return err
+	moved := paths.Update(t.Settings)
+	if moved == t.Settings {
+		return nil
 	}
 	t.Settings = moved
 	tx.DeferMirror()

@@ -55,6 +55,7 @@ type Deps struct {
 
 	Inventory *inventory.Service
 	Snapshots *snapshots.Service
+	Keys      shares.Keys
 	// Preview returns what the first run of a task that is not stored would send.
 	Preview func(context.Context, state.Task) (runs.Preview, error)
 	// MayTakeBack asks the target of a task whether it still accepts runs.

@@ -17,7 +17,6 @@ type Policy struct {
 	Selected  []PolicyShare  `json:"selected"`          // problems first
 	Skipped   []SkippedShare `json:"skipped,omitempty"`
 	Unmatched []string       `json:"unmatched,omitempty"` // patterns that match no share at present
-	Warnings  []string       `json:"warnings,omitempty"`  // about the selected shares
 
 	Exceptions []Exception `json:"exceptions,omitempty"`
 }
@@ -50,7 +49,7 @@ type SkippedShare struct {
 }
 
 // SetPolicy adds or edits a policy. In an edit, omitted fields keep their values. A new policy needs All
-// or Shares, To or Copies, and an interval or schedule.
+// or Shares, To or Copies, and an interval or schedule. Shares, Exclude and To state whole lists.
 type SetPolicy struct {
 	Name                string     `json:"policy"`
 	All                 bool       `json:"all,omitempty"`
@@ -61,8 +60,22 @@ type SetPolicy struct {
 	ReplaceAfterSeconds *int64     `json:"replace_after_seconds,omitempty"` // default: 3 days
 	Enabled             *bool      `json:"enabled,omitempty"`               // also switches its tasks
 	Set                 task.Patch `json:"set,omitzero"`                    // also applies to its tasks
+
+	// An edit takes the entries in Remove from the lists of the policy, and then appends those in Add.
+	Add    PolicyEntries `json:"add,omitzero"`
+	Remove PolicyEntries `json:"remove,omitzero"`
 	Dry
 }
+
+// PolicyEntries are entries of the lists of a policy.
+type PolicyEntries struct {
+	Shares  []string `json:"shares,omitempty"`
+	Exclude []string `json:"exclude,omitempty"`
+	To      []string `json:"to,omitempty"`
+}
+
+// IsZero reports whether there are no entries.
+func (e PolicyEntries) IsZero() bool { return len(e.Shares)+len(e.Exclude)+len(e.To) == 0 }
 
 // PolicyRequest selects a policy by name or unique prefix.
 type PolicyRequest struct {
@@ -80,7 +93,6 @@ type RemovePolicy struct {
 type PolicyChange struct {
 	Policy    Policy      `json:"policy"`
 	Unchanged bool        `json:"unchanged,omitempty"`
-	Accepted  []string    `json:"accepted,omitempty"` // the holders that this change trusts for the first time
 	Placed    []Placement `json:"placed,omitempty"`   // the new tasks
 	Archived  []string    `json:"archived,omitempty"` // names of tasks
 	Plan      *Plan       `json:"plan,omitempty"`

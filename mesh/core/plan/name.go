@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"golang.org/x/text/unicode/norm"
+	"btrmesh/internal/spelling"
 )
 
 // maxTaskName is in bytes.
@@ -22,7 +22,7 @@ func TaskName(share, target string, taken func(name string) bool) string {
 			return r
 		}
 		return ' '
-	}, norm.NFD.String(share))
+	}, spelling.Decompose(share))
 	plain = strings.TrimLeft(strings.Join(strings.Fields(plain), "-"), "-.")
 	if plain == "" {
 		plain = "share"

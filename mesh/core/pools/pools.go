@@ -24,6 +24,7 @@ import (
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/spelling"
 	"btrmesh/internal/stall"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -199,7 +200,7 @@ func (p *Set) Last() []View {
 // Named returns the view of the named pool and whether it exists.
 func (p *Set) Named(name string) (View, bool) {
 	list := p.List()
-	i := slices.IndexFunc(list, func(v View) bool { return v.Name == name })
+	i := slices.IndexFunc(list, func(v View) bool { return spelling.Equal(v.Name, name) })
 	if i < 0 {
 		return View{}, false
 	}

@@ -226,34 +226,6 @@ func OnePerFileSystem(mounts []btrfs.Mount) []btrfs.Mount {
 	return slices.CompactFunc(mounts, func(a, b btrfs.Mount) bool { return a.UUID == b.UUID && !a.UUID.IsZero() })
 }
 
-// systemPool names the root file system if it has no label, as many installers leave it.
-const systemPool = "system"
-
-// name returns the pool name of a file system and whether tasks or grants refer to it. Their name
-// takes precedence over the label. An ambiguous name gets the start of the UUID appended, so names
-// do not depend on mount order. A backup disk keeps its name when another with its label is mounted.
-func (f Facts) name(m btrfs.Mount) (name string, meant bool) {
-	name = m.Label
-	if name == "" && slices.ContainsFunc(f.Mounts, func(o btrfs.Mount) bool { return o.UUID == m.UUID && o.Path == "/" }) {
-		name = systemPool
-	}
-	for _, t := range f.meant {
-		if t.ID == m.UUID {
-			name, meant = t.Name, true
-		}
-	}
-	taken := slices.ContainsFunc(f.meant, func(t Meant) bool { return t.ID != m.UUID && t.Name == name })
-	unique := name + "-" + m.UUID.String()[:8]
-	isTarget := slices.Contains(f.targets, Target{name, m.UUID}) && !slices.Contains(f.targets, Target{unique, m.UUID})
-	if !meant && !taken && !isTarget {
-		taken = slices.ContainsFunc(f.Mounts, func(o btrfs.Mount) bool { return o.UUID != m.UUID && o.Label == name })
-	}
-	if name != "" && taken {
-		name = unique
-	}
-	return name, meant
-}
-
 // classify returns the view of a pool, given the mount m at its path.
 func (f Facts) classify(at Place, m btrfs.Mount) View {
 	v := View{Place: at, UUID: m.UUID, State: control.PoolOpen, There: m}

@@ -220,7 +220,7 @@ func TestDecide_SubvolumeOfTarget(t *testing.T) {
 		"found":                     {mount: "aa usb /usb", copies: disk("aa"), want: refused},
 		"found, and never written":  {mount: "aa usb /usb", want: refused},
 		"found, and adopted":        {mount: "aa usb /usb ours", copies: disk("aa"), want: "usb open /usb"},
-		"a new disk with its label": {mount: "bb usb /usb top", copies: disk("aa"), want: "usb open /usb"},
+		"a new disk with its label": {mount: "bb usb /usb top", copies: disk("aa"), want: "usb-2 open /usb"},
 		"configured":                {places: configured, mount: "aa usb /usb", copies: disk("aa"), want: refused},
 		"configured, never written": {places: configured, mount: "aa usb /usb", want: "usb open /usb"},
 	} {
@@ -239,7 +239,7 @@ func TestDecide_BackupDiskKeepsItsNameBesideANamesake(t *testing.T) {
 		},
 		targets: []Target{{"usb", btrfs.UUID{2}}},
 	})
-	if len(views) != 2 || views[0].Place != (Place{"usb", "/mnt/b"}) || views[1].Name != "usb-01000000" {
+	if len(views) != 2 || views[0].Place != (Place{"usb", "/mnt/b"}) || views[1].Name != "usb-2" {
 		t.Errorf("the pools are %+v", views)
 	}
 }

@@ -2,6 +2,7 @@ package setting
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
@@ -9,6 +10,7 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/input"
 	"btrmesh/state/task"
 )
@@ -16,21 +18,47 @@ import (
 // noPatterns is the input that removes all patterns.
 const noPatterns = "off"
 
-// readIgnore takes every line for a pattern, so that #recycle is no comment.
+// readIgnore reads a whole list.
 func readIgnore(p *task.Patch, _, text string) error {
 	if text == noPatterns {
 		text = ""
 	}
+	patterns, err := readPatterns(text)
+	if err != nil {
+		return err
+	}
+	p.Ignore = &patterns
+	return nil
+}
+
+// EditIgnore reads the patterns that a command adds to the list of each copy, and those that it removes. "off" among the
+// former empties the list first.
+func EditIgnore(p *task.Patch, added, removed []string) error {
+	if slices.Contains(added, noPatterns) {
+		added = seq.Filter(added, func(pattern string) bool { return pattern != noPatterns })
+		return readIgnore(p, "", strings.Join(added, "\n"))
+	}
+	add, err := readPatterns(strings.Join(added, "\n"))
+	if err != nil {
+		return err
+	}
+	remove, err := readPatterns(strings.Join(removed, "\n"))
+	if err != nil {
+		return err
+	}
+	p.EditIgnore = &task.IgnoreEdit{Add: add, Remove: remove}
+	return nil
+}
+
+// readPatterns takes every line for a pattern, so that #recycle is no comment.
+func readPatterns(text string) (string, error) {
 	patterns := strings.Split(text, "\n")
 	for i, pattern := range patterns {
 		patterns[i] = ignore.Line(pattern)
 	}
 	s := task.Settings{Ignore: strings.Join(patterns, "\n")}
-	if err := checkIgnore(&s); err != nil {
-		return err
-	}
-	p.Ignore = &s.Ignore
-	return nil
+	err := checkIgnore(&s)
+	return s.Ignore, err
 }
 
 func checkIgnore(s *task.Settings) error {

@@ -128,6 +128,6 @@ var All = []Setting{{
 // Ignore is the input for the patterns of the files that a vault leaves out.
 var Ignore = Input{
 	Name: "ignore", Form: List, Read: readIgnore, Text: func(s task.Settings) string { return cmp.Or(s.Ignore, noPatterns) },
-	usage: "leave files that match `PATTERN` (*.iso, /cache) out of a vault, or off; repeat it for each pattern",
+	usage: "also leave files that match `PATTERN` (*.iso, /cache) out of a vault (repeatable), or off",
 	Label: "Files to leave out", Help: "Only for vaults. *.iso matches in every folder, /cache at the top of each share, and a full path in one share.",
 }

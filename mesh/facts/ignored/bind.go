@@ -22,7 +22,7 @@ const MaxBoundBytes = 29 << 10
 // Bound is a list of patterns that is ready to be stored.
 type Bound struct {
 	Patterns ignore.Patterns
-	Bindings string // see shares.Bindings
+	Bindings string // see task.Bindings
 	Findings []Finding
 }
 
@@ -63,7 +63,7 @@ func Bind(ctx context.Context, store *state.Store, all *pools.Set, patterns igno
 	if err != nil {
 		return Bound{}, err
 	}
-	return m.bind(patterns)
+	return m.bind(patterns), nil
 }
 
 // settingsInUse returns the settings of the policies, and then those of the tasks.
@@ -87,9 +87,9 @@ func settingsInUse(tx *state.Tx) (list []task.Settings, _ error) {
 	return list, nil
 }
 
-func (m *machine) bind(patterns ignore.Patterns) (Bound, error) {
+func (m *machine) bind(patterns ignore.Patterns) Bound {
 	given := patterns.List()
-	bindings := shares.Bindings{Shares: map[string]btrfs.UUID{}}
+	bindings := task.Bindings{Shares: map[string]btrfs.UUID{}}
 	var list []string
 	var findings []Finding
 	for _, pattern := range given {
@@ -107,11 +107,7 @@ func (m *machine) bind(patterns ignore.Patterns) (Bound, error) {
 			}
 		}
 	}
-	encoded, err := bindings.Encode()
-	if err != nil {
-		return Bound{}, err
-	}
-	return Bound{Patterns: ignore.Patterns(strings.Join(list, "\n")), Bindings: encoded, Findings: findings}, nil
+	return Bound{Patterns: ignore.Patterns(strings.Join(list, "\n")), Bindings: bindings.Encode(), Findings: findings}
 }
 
 // resolve returns the rules to store for one of the given patterns. Every release reads their paths in a way that leaves

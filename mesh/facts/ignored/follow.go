@@ -34,9 +34,9 @@ func ReadPaths(ctx context.Context, store *state.Store, all *pools.Set) (*Paths,
 }
 
 // Update returns s with the paths that its bound shares have now. It leaves s alone if those do not fit into a list.
-func (p *Paths) Update(s task.Settings) (task.Settings, error) {
-	old := shares.ParseBindings(s.IgnoreBindings)
-	next := shares.Bindings{Shares: map[string]btrfs.UUID{}, Stems: old.Stems}
+func (p *Paths) Update(s task.Settings) task.Settings {
+	old := task.ParseBindings(s.IgnoreBindings)
+	next := task.Bindings{Shares: map[string]btrfs.UUID{}, Stems: old.Stems}
 	movedTo := map[string]string{}
 	for _, dir := range slices.Sorted(maps.Keys(old.Shares)) {
 		present, id := p.machine.presentPath(dir, old.Shares[dir])
@@ -48,7 +48,7 @@ func (p *Paths) Update(s task.Settings) (task.Settings, error) {
 		}
 	}
 	if maps.Equal(next.Shares, old.Shares) {
-		return s, nil
+		return s
 	}
 	list := s.Filter().Patterns.List()
 	for i, pattern := range list {
@@ -59,16 +59,13 @@ func (p *Paths) Update(s task.Settings) (task.Settings, error) {
 			list[i] = inside.From(present).String()
 		}
 	}
-	bindings, err := next.Encode()
-	if err != nil {
-		return task.Settings{}, err
-	}
+	bindings := next.Encode()
 	patterns, invalid := ignore.Parse(strings.Join(list, "\n"))
 	if invalid == nil && len(patterns)+len(bindings) <= MaxBoundBytes {
 		s.Ignore = string(patterns)
 		s.IgnoreBindings = bindings
 	}
-	return s, nil
+	return s
 }
 
 // presentPath returns the path and ID of the share that was bound at dir. They are unchanged if it cannot be found.

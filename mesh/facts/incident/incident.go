@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/facts/inventory"
 )
 
@@ -130,7 +131,7 @@ func (all Changes) Open() Changes {
 
 // In returns the changes in the subvolumes with a name.
 func (all Changes) In(name string) Changes {
-	return seq.Filter(all, func(c Change) bool { return c.Name == name })
+	return seq.Filter(all, func(c Change) bool { return spelling.Equal(c.Name, name) })
 }
 
 // Includes reports whether an alarm of the subvolume with a name covers any of the changes.

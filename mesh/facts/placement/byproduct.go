@@ -12,11 +12,9 @@ import (
 // findByProducts notes the shares that no policy adopts. It archives the tasks that policies still have
 // inside a share that was moved aside, because the share that replaced it lacks those subvolumes.
 func (r *reconciler) findByProducts() {
-	shares := make(map[btrfs.UUID]Share, len(r.Shares))
 	outline := Outline(r.Shares)
 	abandoned := map[btrfs.UUID]bool{} // moved aside, or inside such a share
 	for _, s := range r.Shares {
-		shares[s.UUID] = s
 		if slices.ContainsFunc(r.policies, func(p state.Policy) bool { return !p.Disabled && Names(p, s) }) {
 			continue
 		}
@@ -26,7 +24,7 @@ func (r *reconciler) findByProducts() {
 		if len(r.tasks[s.UUID]) > 0 {
 			continue
 		}
-		reason := r.byProductReason(s, shares[s.Parent], outline)
+		reason := r.byProductReason(s, r.shares[s.Parent], outline)
 		r.byProducts[s.UUID] = reason
 		abandoned[s.UUID] = reason == MovedAside || abandoned[s.Parent]
 	}

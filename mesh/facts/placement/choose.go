@@ -174,8 +174,8 @@ func (r *reconciler) unplugged(h *Holder, name string) (Pool, bool) {
 }
 
 func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason Reason) {
-	if own, isUnasked := r.copiesKeysUnasked(*g); isUnasked && !model.IsVault(c.pool) {
-		g.Shortage = Shortage{Cause: KeysNotNamed, Task: own.Name}
+	if g.Share.HasKeys && !model.IsVault(c.pool) {
+		g.Shortage = Shortage{Cause: KeysInShare, Task: replaced.Name}
 		return
 	}
 	t := Task{
@@ -189,20 +189,6 @@ func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason Reason) {
 		r.demand(g, c.holder, c.pool)
 		r.promised[t.place()] += g.Share.Size
 	}
-}
-
-// copiesKeysUnasked returns a task with which the policy of g copies the keys to a pool, although it does not name
-// their share. Such a task continues, but gets no sibling or successor.
-func (r *reconciler) copiesKeysUnasked(g Goal) (Task, bool) {
-	if !g.Share.HasKeys || g.Policy == "" {
-		return Task{}, false
-	}
-	for _, t := range r.tasks[g.Share.UUID] {
-		if t.Policy == g.Policy && !model.IsVault(t.TargetPool) && !Names(r.policyOf(t), g.Share) {
-			return t, true
-		}
-	}
-	return Task{}, false
 }
 
 // whyUnable says why a holder cannot take a copy of s, optionally in one named pool.

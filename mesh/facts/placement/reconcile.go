@@ -20,6 +20,7 @@ type reconciler struct {
 	World
 	Result
 	policies   []state.Policy
+	shares     map[btrfs.UUID]Share
 	holders    map[certs.ID]Holder
 	byProducts map[btrfs.UUID]SkipReason
 	tasks      map[btrfs.UUID][]Task        // by share, including those to add
@@ -32,11 +33,15 @@ type reconciler struct {
 func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 	r := &reconciler{
 		World: w, policies: policies, byProducts: map[btrfs.UUID]SkipReason{},
+		shares:  make(map[btrfs.UUID]Share, len(w.Shares)),
 		holders: map[certs.ID]Holder{}, tasks: make(map[btrfs.UUID][]Task, len(w.Shares)),
 		promised: map[state.PolicyTarget]int64{}, nestedSize: map[btrfs.UUID]int64{},
 	}
 	for _, h := range w.Holders {
 		r.holders[h.ID] = h
+	}
+	for _, s := range w.Shares {
+		r.shares[s.UUID] = s
 	}
 	for _, t := range tasks {
 		r.tasks[t.Share] = append(r.tasks[t.Share], t)

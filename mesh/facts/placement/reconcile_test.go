@@ -84,7 +84,7 @@ func TestReconcile_Cases(t *testing.T) {
 		{"system subvolume by a pattern", "a", "a:3", func(m *mesh) { m.Shares[0].System, m.policy.Shares = true, []string{"*"} }},
 		{"system subvolume with a task", "a", "a:3 a:2", func(m *mesh) { m.step(); m.Shares[0].System, m.policy.Copies = true, 2 }},
 		{"keys", "a a/b", "a:3", func(m *mesh) { m.Shares[1].HasKeys, m.policy.Shares = true, []string{"a", "a/*"} }},
-		{"keys by name", "a", "a:3 a:2", func(m *mesh) { m.Shares[0].HasKeys, m.policy.Shares, m.policy.Copies = true, []string{"a"}, 2 }},
+		{"keys by name", "a", "", func(m *mesh) { m.Shares[0].HasKeys, m.policy.Shares, m.policy.Copies = true, []string{"a"}, 2 }},
 		{"keys to a vault", "a", "a:0", func(m *mesh) {
 			m.Shares[0].HasKeys = true
 			m.Holders[0].Pools[0].Name = "vault/v"

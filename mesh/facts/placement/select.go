@@ -3,7 +3,6 @@ package placement
 import (
 	"path"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"btrmesh/btrfs"
@@ -12,53 +11,62 @@ import (
 	"btrmesh/state/task"
 )
 
-func matches(patterns []string, s Share) bool {
-	return model.MatchesShare(patterns, s.PoolName, s.Name)
+// outOfScope returns why a share whose name p selects is not one that the owner meant.
+func (r *reconciler) outOfScope(p state.Policy, s Share) SkipReason {
+	if len(p.Shares) == 0 && Covers(p, s) {
+		return NotSkipped
+	}
+	reason := OtherPool
+	for _, entry := range p.Shares {
+		if !matches([]string{entry}, s) {
+			continue
+		}
+		switch ids := boundTo(p.Scope.Selected, entry); {
+		case r.isWithin(s, ids), len(ids) == 0 && (Covers(p, s) || s.IsInPoolOf(entry)):
+			return NotSkipped
+		case len(ids) > 0:
+			reason = Namesake
+		}
+	}
+	return reason
 }
 
-// Literal returns the pattern that matches exactly one name.
-func Literal(name string) string { return globEscaper.Replace(name) }
-
-var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
-
-// Selects reports whether the patterns of p include s.
-func Selects(p state.Policy, s Share) bool {
-	return (len(p.Shares) == 0 || matches(p.Shares, s)) && !matches(p.Exclude, s)
+// isWithin reports whether s, or a share around it, has one of the IDs.
+func (r *reconciler) isWithin(s Share, ids []btrfs.UUID) bool {
+	for ; !s.UUID.IsZero(); s = r.shares[s.Parent] {
+		if slices.Contains(ids, s.key()) {
+			return true
+		}
+	}
+	return false
 }
 
-// Names reports whether p selects s by its exact name.
-func Names(p state.Policy, s Share) bool {
-	return slices.Contains(p.Shares, Literal(s.Name)) || slices.Contains(p.Shares, Literal(s.PoolName+":"+s.Name))
-}
-
-// namesPool reports whether a pattern of p has the exact name of the pool of s.
-func namesPool(p state.Policy, s Share) bool {
-	return slices.ContainsFunc(p.Shares, func(pattern string) bool { return strings.HasPrefix(pattern, Literal(s.PoolName)+":") })
-}
-
-// skipReason returns why a policy leaves out a share that it would select.
-func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
+// skipReason returns why a policy leaves out a share that it would select. outside is the result of outOfScope.
+func (r *reconciler) skipReason(p state.Policy, s Share, outside SkipReason) SkipReason {
 	tasks := r.tasks[s.UUID]
 	moved := func(t Task) bool { return t.Phase != task.Active && t.Phase != task.Disabled }
 	isSwap := s.Swap || path.Base(s.Name) == "@swap"
 	isOwn := func(t Task) bool { return t.Policy == p.Name }
-	isOwnInPool := func(t Task) bool { return isOwn(t) && !model.IsVault(t.TargetPool) }
 	switch {
 	case matches(p.Exclude, s):
 		return Excluded
 	case slices.ContainsFunc(tasks, moved):
 		return Moved
-	case s.OnReplacement && !namesPool(p, s):
+	case s.OnReplacement && !slices.ContainsFunc(p.Shares, s.IsInPoolOf):
 		return OnReplacement
 	case r.isOnTargetDisk(p, s):
 		return OnVaultDisk
+	case outside == OtherPool:
+		return OtherPool
 	case r.byProducts[s.UUID] != NotSkipped:
 		return r.byProducts[s.UUID]
+	case outside == Namesake:
+		return Namesake
 	case !utf8.ValidString(s.Name):
 		return NotUTF8
 	case s.IsState && !Names(p, s) && !slices.ContainsFunc(tasks, isOwn):
 		return OwnState
-	case ExposesKeys(p, s) && !Names(p, s) && !slices.ContainsFunc(tasks, isOwnInPool):
+	case ExposesKeys(p, s):
 		return HoldsKeys
 	case s.System && len(p.Shares) == 0 && !slices.ContainsFunc(tasks, isOwn):
 		return System
@@ -103,7 +111,11 @@ func (r *reconciler) selectShares(p state.Policy) []Goal {
 		if len(p.Shares) > 0 && !nested && !leftOut[s.Parent] && !owned && !matches(p.Shares, s) {
 			continue
 		}
-		if reason := r.skipReason(p, s); reason != NotSkipped {
+		outside := NotSkipped
+		if !nested && !leftOut[s.Parent] && !owned {
+			outside = r.outOfScope(p, s)
+		}
+		if reason := r.skipReason(p, s, outside); reason != NotSkipped {
 			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: reason})
 			leftOut[s.UUID] = reason.IsByProduct()
 			continue

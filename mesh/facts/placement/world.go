@@ -17,6 +17,7 @@ type World struct {
 	Now    time.Time
 	Source certs.ID
 	Shares []Share // each after the share that contains it
+	Pools  []LocalPool
 	// ReadOnly lists the read-only subvolumes inside Shares. They cannot be replicated.
 	ReadOnly []Share
 	// MovedAway lists the shares that were handed over and then deleted.
@@ -29,9 +30,26 @@ type World struct {
 	Starved bool
 }
 
+// LocalPool is a pool of the source, which may be unplugged.
+type LocalPool struct {
+	state.ProtectedPool
+	IsRead bool // World.Shares has all its shares
+	IsOwn  bool // the owner has configured, adopted or used it
+}
+
+// AllPools returns the pools of the source.
+func (w World) AllPools() (pools []state.ProtectedPool) {
+	for _, pool := range w.Pools {
+		pools = append(pools, pool.ProtectedPool)
+	}
+	return pools
+}
+
 // Share is a writable subvolume of the source.
 type Share struct {
 	UUID, Parent   btrfs.UUID // Parent is the share that contains it, if any
+	ID             btrfs.UUID // see state.Share; zero if it has had no other than UUID, or has no task
+	IsClone        bool       // it was made from a snapshot or another subvolume
 	Pool           btrfs.UUID
 	Name, PoolName string
 	Path           string       // empty if it is not mounted
@@ -169,7 +187,7 @@ const (
 	PartRefused        // the grant of Holder for Pool is for exact names, and lists only the enclosing share
 	NoRoom             // in Pool of Holder, or in its other pools
 	SamePool           // Pool is the only one that Holder offers, and has the share itself
-	KeysNotNamed       // the share has the keys, its policy does not name it, and Task copies it from before that rule
+	KeysInShare        // the share has the keys, so no pool can replace the drained place of Task
 	Failed             // adding the task failed with Err; only the caller sets it
 )
 
@@ -189,7 +207,9 @@ const (
 	Moved                    // to another appliance
 	NotUTF8                  // its name
 	OnReplacement            // see Share.OnReplacement
+	Namesake                 // it has taken the name of a share that the policy selects
 	Excluded
+	OtherPool // the owner has not protected its pool
 	Swap
 	OnVaultDisk     // it is on the disk of the vault or pool that would receive it
 	System          // it belongs to the operating system
@@ -207,7 +227,7 @@ const (
 func (r SkipReason) IsByProduct() bool { return r >= Transient }
 
 // YieldsToName reports whether the policy would take the share if it named it.
-func (r SkipReason) YieldsToName() bool { return r >= Swap || r == OnReplacement }
+func (r SkipReason) YieldsToName() bool { return r >= OtherPool || r == OnReplacement || r == Namesake }
 
 // IsDeliberate reports whether the share is not meant to be copied, rather than impossible to copy.
 func (r SkipReason) IsDeliberate() bool { return r >= Excluded }

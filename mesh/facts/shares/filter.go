@@ -41,7 +41,7 @@ func ReadPatterns(ctx context.Context, store *state.Store, pool *pools.Pool, s t
 	if err != nil {
 		return Reading{}, fmt.Errorf("find the share around %s: %w", subvolume.Name, err)
 	}
-	r := patternReader{pool: pool, top: top, bindings: ParseBindings(s.IgnoreBindings)}
+	r := patternReader{pool: pool, top: top, bindings: task.ParseBindings(s.IgnoreBindings)}
 	if r.located, err = locate(ctx, store, pool, r.bindings); err != nil {
 		return Reading{}, err
 	}
@@ -61,7 +61,7 @@ func ReadPatterns(ctx context.Context, store *state.Store, pool *pools.Pool, s t
 }
 
 // locate returns the subvolumes that the bound shares have in a pool now, by the path of their binding.
-func locate(ctx context.Context, store *state.Store, pool *pools.Pool, b Bindings) (map[string][]btrfs.Share, error) {
+func locate(ctx context.Context, store *state.Store, pool *pools.Pool, b task.Bindings) (map[string][]btrfs.Share, error) {
 	located := map[string][]btrfs.Share{}
 	if len(b.Shares) == 0 {
 		return located, nil
@@ -89,7 +89,7 @@ func locate(ctx context.Context, store *state.Store, pool *pools.Pool, b Binding
 type patternReader struct {
 	pool     *pools.Pool
 	top      btrfs.Share
-	bindings Bindings
+	bindings task.Bindings
 	located  map[string][]btrfs.Share // see locate
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 )
@@ -113,6 +114,22 @@ func (keys Keys) PresenceIn(pool *pools.Pool, s btrfs.Share) KeyPresence {
 		return KeysPresent
 	}
 	return KeysAbsent
+}
+
+// AreInSnapshot reports whether a snapshot of a share has the keys. It may have been taken before they left the share.
+func (keys Keys) AreInSnapshot(pool *pools.Pool, s btrfs.Share, snapshot btrfs.Snapshot) (bool, error) {
+	isPlace := state.IndexOfKeyPlace(keys.known, s.UUID) >= 0 || state.IndexOfKeyPlace(keys.known, snapshot.ShareUUID) >= 0
+	if keys.IsEmpty() || (s.MadeFrom.IsZero() && !isPlace) {
+		return false, nil
+	}
+	return keys.search(pool, btrfs.Share{UUID: snapshot.UUID})
+}
+
+// RefuseKeys returns the error for a copy of a share with the keys in a pool. address is POOL:NAME.
+func RefuseKeys(address string) *problem.Error {
+	return problem.Usage("%s contains the keys of btrmesh, so only a vault may get a copy of it.", address).
+		Fact("to copy it to a pool, move the state directory out of it first").
+		Hint("btrmesh vault add --help  # a copy in a vault is encrypted")
 }
 
 // search looks at each known path in a share. It goes through the pool, because a mount may hide files at the share's path.

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/spelling"
 	"btrmesh/state"
 )
 
@@ -43,7 +44,7 @@ func (tree *Tree) markNamesakes() {
 // IsCalled reports whether given is NAME or POOL:NAME of s.
 func (s *Share) IsCalled(given string) bool {
 	name := path.Clean(given) // shell completion appends a slash
-	return name == s.Name || name == s.Address()
+	return spelling.Equal(name, s.Name) || spelling.Equal(name, s.Address())
 }
 
 // Select returns those of the shares that are called by one of the names.

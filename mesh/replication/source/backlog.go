@@ -330,5 +330,5 @@ func (s *sending) clearSentBacklog(ctx context.Context) error {
 // stalled counts the attempts that made no progress.
 func mayDependOnContent(err error, stalled uint32) bool {
 	return stalled >= plan.MaxStalledResumes || runs.Refused(err, wire.NoSpace) || runs.Refused(err, wire.QuotaExceeded) ||
-		runs.Refused(err, wire.BadStream) || errors.Is(err, backend.ErrFull)
+		runs.Refused(err, wire.BadStream) || errors.Is(err, backend.ErrFull) || isKeysError(err)
 }

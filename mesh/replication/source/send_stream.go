@@ -18,6 +18,9 @@ import (
 
 // sendStream sends the snapshot and waits for the target to commit it.
 func (s *sending) sendStream(ctx context.Context, d plan.Decision, awaitReview func()) error {
+	if err := s.checkKeys(); err != nil {
+		return err
+	}
 	var from sendstream.Position
 	if d.Action == plan.Resume {
 		at, err := sendstream.ParsePosition(d.At)

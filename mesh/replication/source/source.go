@@ -32,6 +32,7 @@ import (
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/replication/guard"
 	"btrmesh/mesh/replication/thinning"
 	"btrmesh/mesh/replication/vaultjobs"
@@ -65,6 +66,7 @@ type Deps struct {
 	VaultJobs *vaultjobs.Service
 	Guard     *guard.Service
 	Hooks     hook.Set
+	Keys      shares.Keys
 	// Offer opens a run with a target, which may be this appliance.
 	Offer func(ctx context.Context, target certs.ID, o wire.Offer) (*stream.Outbound, wire.Have, Leave, error)
 	// Ended is called when a run is over, whatever its result.

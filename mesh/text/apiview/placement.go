@@ -80,8 +80,8 @@ func (svc *Service) Shortage(g placement.Goal) (trouble, hint string) {
 	case placement.SamePool:
 		return "the share is in pool " + s.Pool + " itself, and a copy needs another disk",
 			shell.Command("btrmesh policy show %s  # name another target, or exclude the share, with policy edit", g.Policy)
-	case placement.KeysNotNamed:
-		return "it contains the keys of btrmesh, so it gets no further readable copy unless a policy names it",
+	case placement.KeysInShare:
+		return "it contains the keys of btrmesh, so only a vault may get a copy of it",
 			shell.Command("sudo btrmesh task archive %s", s.Task)
 	case placement.Failed:
 		failure := problem.AsError(s.Err)
@@ -127,11 +127,6 @@ func PlacementReason(r placement.Reason) string {
 	}
 }
 
-// KeysWarning warns about a readable copy of the share that contains the keys.
-func KeysWarning(share string) string {
-	return share + " contains the keys of btrmesh. Anyone who can read a copy in a pool can act as this appliance and open its vaults"
-}
-
 // SkipReason says why a policy leaves out a share.
 func SkipReason(r placement.SkipReason) string {
 	switch r {
@@ -141,6 +136,10 @@ func SkipReason(r placement.SkipReason) string {
 		return "its name is not UTF-8"
 	case placement.OnReplacement:
 		return "its disk has the label of a missing pool, and has not been adopted yet"
+	case placement.Namesake:
+		return "it has only the name of the share that was selected"
+	case placement.OtherPool:
+		return "its pool has not been protected"
 	case placement.Swap:
 		return "it holds swap space"
 	case placement.OnVaultDisk:

@@ -46,8 +46,8 @@ func (s Style) Targets(p control.Policy) string {
 }
 
 // Holders is like the function Holders, with the label that an owner knows from "appliance trust".
-func (s Style) Holders(p control.Policy, accepted []string) []control.Fact {
-	facts := Holders(p, accepted)
+func (s Style) Holders(p control.Policy) []control.Fact {
+	facts := Holders(p)
 	if s.Owner != "" && len(facts) > 0 {
 		facts[0].Name = "trusted"
 	}

@@ -22,8 +22,8 @@ func Targets(p control.Policy) string {
 
 // PolicyChange lists the effects of a change to a policy.
 func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
-	facts := slices.Concat(s.Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
-	facts = slices.Concat(facts, IgnoredFiles(c.Ignored, s.Units.Size), Warnings(c.Policy.Warnings), archivedTasks(c.Archived))
+	facts := slices.Concat(s.Holders(c.Policy), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
+	facts = slices.Concat(facts, IgnoredFiles(c.Ignored, s.Units.Size), archivedTasks(c.Archived))
 	if pruning := c.History.Pruning(); pruning != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*pruning)})
 	}
@@ -46,18 +46,12 @@ func Warnings(warnings []string) (facts []control.Fact) {
 	return facts
 }
 
-// Holders lists the appliances that a policy may send to, and marks those that were just accepted.
-func Holders(p control.Policy, accepted []string) []control.Fact {
+// Holders lists the appliances that a policy may send to.
+func Holders(p control.Policy) []control.Fact {
 	if len(p.Holders) == 0 {
 		return nil
 	}
-	names := slices.Clone(p.Holders)
-	for i, name := range names {
-		if slices.Contains(accepted, name) {
-			names[i] += " (newly trusted)"
-		}
-	}
-	return []control.Fact{{Name: "holders", Text: strings.Join(names, ", ")}}
+	return []control.Fact{{Name: "holders", Text: strings.Join(p.Holders, ", ")}}
 }
 
 func archivedTasks(names []string) (facts []control.Fact) {
@@ -80,16 +74,8 @@ func (s Style) TrustChange(c control.TrustChange) []control.Fact {
 	return facts
 }
 
-// PolicyLosses describes the effects of an edit that need confirmation: new holders, stopped tasks and deleted snapshots.
+// PolicyLosses describes the effects of an edit that need confirmation: stopped tasks and deleted snapshots.
 func PolicyLosses(c control.PolicyChange) (losses []string) {
-	if len(c.Accepted) > 0 {
-		losses = append(losses, "This trusts "+strings.Join(c.Accepted, ", ")+" with readable copies of your shares.")
-	}
-	if len(c.Placed) > 0 {
-		for _, warning := range c.Policy.Warnings {
-			losses = append(losses, warning+".")
-		}
-	}
 	if len(c.Archived) > 0 {
 		losses = append(losses, fmt.Sprintf("This stops %s: %s.", quantity.Count(int64(len(c.Archived)), "task"), firstNames(c.Archived)))
 		for _, pattern := range c.Policy.Unmatched {

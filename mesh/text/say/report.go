@@ -13,7 +13,8 @@ import (
 
 // uncopiedCodes are those of the notices about data without a copy.
 var uncopiedCodes = []string{
-	"data.uncopied", "pool.folders", "share.by_product", "share.holds_keys", "share.left_out", "share.rockstor_replica",
+	"data.uncopied", "pool.folders", "pool.unprotected", "share.by_product", "share.holds_keys", "share.left_out",
+	"share.rockstor_replica",
 	"share.system", "share.transient",
 }
 

@@ -2,12 +2,15 @@ package warning
 
 import (
 	"slices"
+	"strings"
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/coverage"
+	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/apiview"
+	"btrmesh/state"
 )
 
 // usedByProduct returns the warning about a finding of the kind ByProductChanged. It returns false if a policy has taken
@@ -29,4 +32,14 @@ func (svc *Service) usedByProduct(f coverage.Finding) (control.Condition, bool) 
 		"%s: %s.", apiview.FindingText(f), apiview.SkipReason(b.Reason))
 	c.Scope.Evidence = dismissal.Text
 	return c, true
+}
+
+// excludeHint returns the command that excludes a share, given as POOL:NAME. It repeats the present exclusions, from which
+// the web UI fills its form.
+func excludeHint(p state.Policy, share string) string {
+	hint := []string{shell.Command("sudo btrmesh policy edit %s", p.Name)}
+	for _, pattern := range append(slices.Clone(p.Exclude), placement.Literal(share)) {
+		hint = append(hint, shell.Command("--exclude %s", pattern))
+	}
+	return strings.Join(hint, " ")
 }

@@ -4,21 +4,17 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
-	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 const (
@@ -74,7 +70,7 @@ func (svc *Service) trackKeys(me state.Appliance, inv *inventory.Inventory) []st
 	return places
 }
 
-// exposedKeys warns about each pool that has or gets a copy of this appliance's keys. A dismissed warning is a notice.
+// exposedKeys warns about each pool to which an earlier release has sent this appliance's keys. A dismissed warning is a notice.
 func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
 	remedies := svc.exposures(svc.trackKeys(me, inv), inv)
 	for _, place := range slices.Sorted(maps.Keys(remedies)) {
@@ -100,20 +96,15 @@ func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory)
 		i := state.IndexOfKeyPlace(places, subvolume)
 		return i >= 0 && places[i].LeftAt.IsZero()
 	}
-	report, _ := inv.Member(svc.Me)
-	for _, t := range inv.TasksOf(svc.Me) {
-		goesToPool := t.Kind == lifecycle.Replicate && !model.IsVault(t.TargetPool)
-		_, hasCopy := inv.Copy(t.Route())
-		if hasKeys(t.Share.Subvolume) && goesToPool && (t.Phase.Runs() || (hasCopy && t.Phase != task.Archived)) {
-			add(t.Target, t.TargetPool, stopHint(t, report.Policies))
-		}
-	}
 	for _, place := range places {
 		unlisted := slices.Clone(place.CopiedTo)
 		for _, c := range health.CopiesWithKeys(inv, place) {
 			hint := shell.Command("sudo btrmesh replica delete %s", c.Address)
 			if writer, _ := inv.Writer(c.Route()); writer.Phase.Runs() && !hasKeys(c.Share) {
 				hint = shell.Command("sudo btrmesh snapshot delete %s --before 'just now'  # after the next run; it keeps the newest", c.Address)
+			}
+			if writer, _ := inv.Writer(c.Route()); writer.Phase.Runs() && hasKeys(c.Share) {
+				add(c.ID.Holder, c.PoolName, shell.Command("sudo btrmesh task archive %s", writer.Name))
 			}
 			add(c.ID.Holder, c.PoolName, svc.View.On(c.ID.Holder, hint))
 			unlisted = slices.DeleteFunc(unlisted, func(at state.PolicyTarget) bool { return at.Appliance == c.ID.Holder && at.Pool == c.PoolName })
@@ -123,23 +114,4 @@ func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory)
 		}
 	}
 	return remedies
-}
-
-// stopHint returns the command that ends a task for good. A policy that names the share would replace an archived task.
-func stopHint(t inventory.Task, policies []state.Policy) string {
-	for _, p := range policies {
-		if p.Name == t.Policy && placement.Names(p, placement.Share{Name: t.ShareName, PoolName: t.PoolName}) {
-			return excludeHint(p, t.PoolName+":"+t.ShareName)
-		}
-	}
-	return shell.Command("sudo btrmesh task archive %s", t.Name)
-}
-
-// excludeHint returns the command that adds a share, given as POOL:NAME, to the exclusions of a policy.
-func excludeHint(p state.Policy, share string) string {
-	hint := []string{shell.Command("sudo btrmesh policy edit %s", p.Name)}
-	for _, pattern := range append(slices.Clone(p.Exclude), placement.Literal(share)) {
-		hint = append(hint, shell.Command("--exclude %s", pattern))
-	}
-	return strings.Join(hint, " ")
 }

@@ -114,6 +114,8 @@ func parse(words []string) command {
 			c.addIgnoreRule(CachesOption)
 		case i+1 == len(words): // the user supplies the value
 			c.flags[name] = ""
+		case name == "remove-to": // a form states the whole list, which the hint has as well
+			i++
 		case name == setting.Ignore.Name:
 			i++
 			c.addIgnoreRule(words[i])

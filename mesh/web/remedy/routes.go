@@ -63,6 +63,7 @@ var routes = []route{
 	{"share list", "See the shares", "/shares"},
 	{"share convert", "Turn it into a share…", "/?do=convert&folder={1}"},
 	{"protect --exclude", "See the policies", "/policies"},
+	{"protect --share", "Protect…", "/?do=protect&pattern={share}"},
 	{"protect --policy", "Protect…", "/?do=protect&to={to}&every={every}&policy={policy}"},
 	{"protect --to", "Protect shares…", "/?do=protect&share={*}&to={to}&every={every}"},
 	{"protect", "Protect…", "/?do=protect&share={*}"},

@@ -1,15 +1,12 @@
-package shares
+package task
 
 import (
 	"encoding/json"
-	"fmt"
 	"path"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/ignore"
-	"btrmesh/internal/machine/rockstor"
-	"btrmesh/state"
 )
 
 // bindingsVersion is the format version of Bindings. Fields may be added without raising it.
@@ -27,7 +24,7 @@ type Bindings struct {
 	Stems []string `json:"stems,omitempty"`
 }
 
-// ParseBindings reads task.Settings.IgnoreBindings. Text in another format binds nothing, so the patterns go by their paths.
+// ParseBindings reads Settings.IgnoreBindings. Text in another format binds nothing, so the patterns go by their paths.
 func ParseBindings(text string) Bindings {
 	var b Bindings
 	if err := json.Unmarshal([]byte(text), &b); err != nil || b.Version != bindingsVersion {
@@ -37,17 +34,14 @@ func ParseBindings(text string) Bindings {
 }
 
 // Encode reverses ParseBindings. Equal bindings give equal text, and none give "".
-func (b Bindings) Encode() (string, error) {
+func (b Bindings) Encode() string {
 	if len(b.Shares) == 0 && len(b.Stems) == 0 {
-		return "", nil
+		return ""
 	}
 	b.Version = bindingsVersion
 	b.Stems = slices.Compact(slices.Sorted(slices.Values(b.Stems)))
-	text, err := json.Marshal(b)
-	if err != nil {
-		return "", fmt.Errorf("encode the bindings of patterns: %w", err)
-	}
-	return string(text), nil
+	text, _ := json.Marshal(b) // it has only strings and UUIDs
+	return string(text)
 }
 
 // PathOf returns the key in Shares that applies to a rule, or "".
@@ -64,22 +58,4 @@ func (b Bindings) PathOf(r ignore.Rule) (longest string) {
 func (b Bindings) SelectsShares(r ignore.Rule) bool {
 	_, globs := r.Split()
 	return path.IsAbs(r.Glob) && len(globs) > 0 && slices.Contains(b.Stems, r.Stem())
-}
-
-// PathsOf returns the paths by which patterns name a subvolume in every release. The first is empty if it is not mounted.
-func PathsOf(subvolume btrfs.Share) []string {
-	return []string{subvolume.Path, rockstor.MountPoint(subvolume.Name)}
-}
-
-// SubvolumesWithID returns the subvolumes of the share with an ID. That of a share without a record is its UUID.
-func SubvolumesWithID(records []state.Share, id btrfs.UUID) (subvolumes []btrfs.UUID) {
-	for _, s := range records {
-		if s.ID == id {
-			subvolumes = append(subvolumes, s.Subvolume)
-		}
-	}
-	if len(subvolumes) == 0 {
-		return []btrfs.UUID{id}
-	}
-	return subvolumes
 }
