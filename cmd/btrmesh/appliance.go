@@ -71,16 +71,17 @@ func applianceCommand() command {
 			},
 		},
 		leaf{
-			name: "remove", args: one, dry: true, run: runApplianceRemove,
+			name: "remove", args: one, dry: true, slow: true, run: runApplianceRemove,
 			flags: []cli.Flag{
 				flagLost.define("record that the appliance was lost or stolen"),
-				flagForget.define("also take it out of the policies here, archive its tasks, and stop reporting its shares as lost"),
+				flagForget.define("also stop reporting its own shares as lost"),
 				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
 			help: commandDoc{
 				summary: "Permanently remove an appliance from the mesh",
-				details: "Its replicas are kept. To rejoin, it needs a new identity and a new invite. " +
-					"With --forget, which also accepts a former member, nothing on this appliance waits for it any more.",
+				details: "It shows the history that only the appliance has, and then ends its tasks, its part in policies and its grants. " +
+					"No copy is deleted. To rejoin, it needs a new identity and a new invite. " +
+					"Run the command on the other members that send copies to it too.",
 				examples: []string{
 					"sudo btrmesh appliance remove nas-c --dry-run",
 					"sudo btrmesh appliance remove nas-c --lost",
@@ -261,9 +262,11 @@ func runApplianceRemove(s *session) error {
 	}
 	return askConfirmed(s, control.RouteApplianceRemove, req, func(c control.MemberChange) error {
 		switch p := c.Plan; {
-		case p != nil && p.Removal == nil && s.has(flagForget): // it was removed earlier
+		case c.Unchanged:
+			return nil
+		case p != nil && p.Removal == nil: // it was removed earlier
 			return s.confirm("appliance", c.Appliance, append([]string{"This will " + p.Would + "."}, factLines(p.Facts)...)...)
-		case p == nil || p.Removal == nil:
+		case p == nil:
 			return problem.Errorf(problem.CodeInternal, "the daemon returned no preview of the removal.")
 		case p.Refused != nil:
 			return p.Refused
@@ -282,7 +285,7 @@ func runApplianceRemove(s *session) error {
 		if c.Self {
 			lines[0] = "✓ " + c.Appliance + " has left the mesh. To rejoin, it needs a new identity and a new invite."
 		}
-		lines = append(lines, factLines(say.GivingUp(c.GivenUp))...)
+		lines = slices.Concat(lines, factLines(say.GivingUp(c.GivenUp)), factLines(s.PlaceHistory(c.History)))
 		if len(c.Also) > 0 {
 			lines = append(lines, "  Removed with it: "+strings.Join(c.Also, ", ")+".")
 		}

@@ -75,10 +75,11 @@ func poolCommand() command {
 		},
 		leaf{
 			name: "forget", args: grant[:1], dry: true, run: runPoolForget,
-			flags: []cli.Flag{flagLost.define("also take the pool out of its policies, and end its grants")},
+			flags: []cli.Flag{flagLost.define("has no effect")},
 			help: commandDoc{
-				summary: "Stop waiting for a disk that will not return",
-				details: "It archives the tasks that copy from or to the pool, which must not be mounted. It deletes no copy. " +
+				summary: "Remove a btrfs disk, or stop waiting for one",
+				details: "It shows the history that only the disk has, and then ends its tasks, its part in policies and its grants. " +
+					"It deletes no copy. If the disk is not mounted, the tasks that copy its shares end too. " +
 					"APPLIANCE:POOL names a disk of another member. If the pool has a new disk, it gives up only the shares of the former one. " +
 					"If the disk had your own shares and has died, use btrmesh recover instead.",
 				examples: []string{"sudo btrmesh pool forget usb --dry-run"},
@@ -329,7 +330,7 @@ func runPoolAdopt(s *session) error {
 
 func runPoolForget(s *session) error {
 	req := func(dry control.Dry) control.ForgetPool {
-		return control.ForgetPool{Pool: s.arg(0), Lost: s.has(flagLost), Dry: dry}
+		return control.ForgetPool{Pool: s.arg(0), Dry: dry}
 	}
 	return askConfirmed(s, control.RoutePoolForget, req, func(p control.ForgottenPool) error {
 		if p.Unchanged {
@@ -347,6 +348,7 @@ func runPoolForget(s *session) error {
 			rest.Archived = nil // the first line counts them
 			lines = append(lines, factLines(say.GivingUp(&rest))...)
 		}
+		lines = append(lines, factLines(s.PlaceHistory(p.History))...)
 		if p.Warning != "" {
 			return append(lines, "Warning: "+p.Warning+".")
 		}

@@ -121,11 +121,11 @@ func vaultCommand() command {
 		},
 		leaf{
 			name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove,
-			flags: []cli.Flag{flagLost.define("also take the vault out of its policies, and archive its tasks")},
+			flags: []cli.Flag{flagLost.define("has no effect")},
 			help: commandDoc{
-				summary: "Forget a vault and its key",
-				details: "Its files stay, and only the recovery sheet opens them. " +
-					"Without --lost, no policy or task may still have it as a target.",
+				summary: "Remove a vault, and forget its key",
+				details: "It shows the history that only the vault has, and then ends its tasks and its part in policies. " +
+					"Its files stay, and only the recovery sheet opens them.",
 				examples: []string{"sudo btrmesh vault remove usb --dry-run"},
 			},
 		},
@@ -318,7 +318,7 @@ func runVaultUnlock(s *session) error {
 
 func runVaultRemove(s *session) error {
 	req := func(dry control.Dry) control.RemoveVault {
-		return control.RemoveVault{Vault: s.arg(0), Lost: s.has(flagLost), Dry: dry}
+		return control.RemoveVault{Vault: s.arg(0), Dry: dry}
 	}
 	confirm := func(c control.VaultChange) error {
 		warnings := each(c.Warnings, func(w string) string { return "Warning: " + w + "." })
@@ -326,10 +326,10 @@ func runVaultRemove(s *session) error {
 		return s.confirm("vault", c.Vault.Name, lines...)
 	}
 	return askConfirmed(s, control.RouteVaultRemove, req, confirm, func(c control.VaultChange) []string {
-		result := "✓ Removed vault " + c.Vault.Name + " and its key. Its files are still at " + c.Vault.Location + "."
-		if s.has(flagLost) {
+		result := "✓ Removed vault " + c.Vault.Name + " and its key. Nothing at " + c.Vault.Location + " was deleted."
+		if c.Vault.Location == "" {
 			result = "✓ Removed vault " + c.Vault.Name + "."
 		}
-		return slices.Concat([]string{result}, factLines(say.GivingUp(c.GivenUp)), factLines(s.VaultHistory(c.History)))
+		return slices.Concat([]string{result}, factLines(say.GivingUp(c.GivenUp)), factLines(s.PlaceHistory(c.History)))
 	})
 }

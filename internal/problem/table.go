@@ -247,7 +247,7 @@ var table = []row{
 		"hint: if that was a mistake: sudo btrmesh appliance keep {appliance}\n" +
 		"hint: " + step.InviteSuccessor("{appliance}").Intro("if it has a successor").Template() + "\n" +
 		"hint: to stop only this task: sudo btrmesh task disable {task} --release\n" +
-		"hint: if it will not return: sudo btrmesh appliance remove {appliance} --lost --forget"},
+		"hint: if it will not return: sudo btrmesh appliance remove {appliance} --lost"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh.\nhint: btrmesh appliance list --all"},
 	{CodePeerRemoved, ExitNotAllowed, "{joiner} was {gone}.\n" +
 		"to rejoin, it needs a new identity: stop btrmesh, remove its state directory, start it, and use a new invite\n" +

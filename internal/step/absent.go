@@ -18,20 +18,17 @@ func (s Step) GivingUpShares() Step {
 	return s.Intro(lastResortIntro + " and you do not need its shares,")
 }
 
-// ForgetPool gives up a disk. place is POOL or APPLIANCE:POOL. One that receives copies needs isTarget.
-func ForgetPool(place string, isTarget bool) Step {
-	if isTarget {
-		return Command(shell.Command("sudo btrmesh pool forget %s --lost", place)).AsLastResort()
-	}
+// ForgetPool gives up a disk. place is POOL or APPLIANCE:POOL.
+func ForgetPool(place string) Step {
 	return Command(shell.Command("sudo btrmesh pool forget %s", place)).AsLastResort()
 }
 
 // ForgetVault gives up a vault.
 func ForgetVault(name string) Step {
-	return Command(shell.Command("sudo btrmesh vault remove %s --lost", name)).AsLastResort()
+	return Command(shell.Command("sudo btrmesh vault remove %s", name)).AsLastResort()
 }
 
-// RemoveAppliance removes a lost member. Status then leads to the recovery of its shares.
+// RemoveAppliance removes a present or former member that is lost. Status then leads to the recovery of its shares.
 func RemoveAppliance(name string) Step {
 	return Command(shell.Command("sudo btrmesh appliance remove %s --lost", name)).AsLastResort()
 }

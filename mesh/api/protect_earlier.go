@@ -36,8 +36,16 @@ func (a *API) checkNoEarlierVault(ctx context.Context, disk namedDisk, fresh con
 	slices.SortStableFunc(vaults, func(v, w ondisk.Vault) int {
 		return cmp.Or(cmp.Compare(w.RelationTo(here), v.RelationTo(here)), w.Exterior.WrittenAt.Compare(v.Exterior.WrittenAt))
 	})
+	removed, err := a.removedVaults()
+	if err != nil {
+		return err
+	}
 	e := problem.Errorf(problem.CodeVaultExists, "%s has a vault already. Nothing was changed.", disk.path)
 	for _, v := range vaults {
+		if name := removed.nameOf(v); name != "" {
+			e = e.Fact("%s is a vault that you have removed", v.Dir).Hint(step.UseVaultAgain(name, v.Dir))
+			continue
+		}
 		e = e.Fact("%s %s", v.Dir, describeRelation(v.RelationTo(here), here.Name)).
 			Hint(step.RecoverFrom(v.Dir).Intro("to continue it, with the key on its sheet").String())
 	}

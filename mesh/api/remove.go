@@ -4,24 +4,93 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
 
-// RemoveAppliance permanently removes a member, which may be this appliance, from the mesh.
+// RemoveAppliance permanently removes a member, which may be this appliance, from the mesh, and removes it as a place. For a
+// former member, it does only the latter.
 func (a *API) RemoveAppliance(ctx context.Context, req control.RemoveAppliance) (control.MemberChange, error) {
-	if req.Forget {
-		return a.forgetAppliance(ctx, req)
-	}
-	p, err := a.resolvePeer(req.Appliance)
+	p, isFormer, err := a.resolveAnyMember(req.Appliance)
 	if err != nil {
 		return control.MemberChange{}, err
 	}
-	return a.removeAppliance(p, req)
+	if p.ID == a.Me {
+		return a.removeMember(p, req)
+	}
+	places, err := a.placesLeavingWith(p, isFormer, req)
+	if err != nil {
+		return control.MemberChange{}, err
+	}
+	change := control.MemberChange{Appliance: p.Name, ID: p.ID.String(), Plan: req.Would("stop waiting for %s", p.Name)}
+	removal, err := a.removePlaces(ctx, places, func() (_ policy.GivenUp, err error) {
+		if !isFormer { // this comes first, so that no policy chooses it again
+			if change, err = a.removeMember(p, req); err != nil {
+				return policy.GivenUp{}, err
+			}
+		}
+		return a.svc.Policies.GiveUp(ctx, places, req.Forget, req.DryRun)
+	})
+	if err != nil {
+		return control.MemberChange{}, err
+	}
+	if isFormer && removal.ended.IsZero() && !req.Forget {
+		return control.MemberChange{Appliance: p.Name, ID: p.ID.String(), Unchanged: true}, nil
+	}
+	change.GivenUp = removal.shown
+	change.History = removal.history
+	a.addRemoval(change.Plan, removal)
+	switch {
+	case !req.Forget:
+		return change, nil
+	case !req.DryRun:
+		return change, a.svc.Warnings.SetForgotten(p.ID, true)
+	}
+	change.Plan.Facts = append(change.Plan.Facts,
+		control.Fact{Name: "its shares", Text: "their copies stay, but status no longer reports them as lost"})
+	return change, nil
 }
 
-func (a *API) removeAppliance(p state.Peer, req control.RemoveAppliance) (control.MemberChange, error) {
+// resolveAnyMember is like resolvePeer, and also accepts the whole name or the ID of a former member.
+func (a *API) resolveAnyMember(given string) (p state.Peer, isFormer bool, err error) {
+	p, err = a.resolvePeer(given)
+	gone, id, wasRemoved := a.resolveRemoved(given)
+	isNameOfMember := slices.Contains(append(roster.NamesOf(a.Peers.Others()), a.Name()), given)
+	if wasRemoved && !isNameOfMember && id != a.Me && !a.Members.Has(id) { // its name may be the start of a member's
+		return state.Peer{ID: id, Name: gone.Name}, true, nil
+	}
+	return p, false, err
+}
+
+// placesLeavingWith returns an appliance and those that a request removes with it.
+func (a *API) placesLeavingWith(p state.Peer, isFormer bool, req control.RemoveAppliance) ([]state.PolicyTarget, error) {
+	places := []state.PolicyTarget{{Appliance: p.ID}}
+	if !isFormer {
+		removal, err := a.svc.Roster.Remove(p, req.Also, req.Lost, true)
+		for _, m := range removal.Also {
+			places = append(places, state.PolicyTarget{Appliance: m.ID})
+		}
+		return places, err
+	}
+	for _, name := range req.Also {
+		also, isGone, err := a.resolveAnyMember(name)
+		if err != nil {
+			return nil, err
+		}
+		if !isGone {
+			return nil, problem.Usage("%s was removed already, without %s.", p.Name, also.Name).
+				Hint(shell.Command("sudo btrmesh appliance remove %s", also.Name))
+		}
+		places = append(places, state.PolicyTarget{Appliance: also.ID})
+	}
+	return places, nil
+}
+
+func (a *API) removeMember(p state.Peer, req control.RemoveAppliance) (control.MemberChange, error) {
 	decided := a.HeldAgainst(p.Name)
 	removal, err := a.svc.Roster.Remove(p, req.Also, req.Lost, req.DryRun)
 	if err != nil {

@@ -143,8 +143,16 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	shares := a.sharesWith(ctx, st.Send)
 	st.Destinations = a.destinationsBeside(shares)
+	removed, err := a.removedVaultNotes(ctx)
+	if err != nil {
+		return st, err
+	}
+	var offered []string // the directories of vaults
+	for _, note := range removed {
+		offered = append(offered, note.Subject)
+	}
 	if len(st.Send) == 0 { // it may be the successor of a lost appliance
-		st.FoundVaults = a.foreignVaults(ctx, st.Destinations)
+		st.FoundVaults = slices.DeleteFunc(a.foreignVaults(ctx, st.Destinations), func(dir string) bool { return slices.Contains(offered, dir) })
 	}
 	vaults, err := a.knownVaults()
 	if err != nil {
@@ -178,7 +186,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
 		a.frozenNotes(ctx), a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), returned,
-		a.leftVaultNotes(ctx, st.FoundVaults), a.doubledVaultNotes(policies, tasks))
+		removed, a.leftVaultNotes(ctx, append(offered, st.FoundVaults...)), a.doubledVaultNotes(policies, tasks))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		st.Warnings = append(st.Warnings, a.folderNotes(ctx, p, st.Send, len(policies) > 0)...)
 		isNew := func(c control.Condition) bool {

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
@@ -228,42 +227,6 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 		warnings = append(warnings, "until it can be written, "+added.PreviousOwner+" does not notice the takeover; shut it down if it still runs")
 	}
 	return warnings
-}
-
-// RemoveVault makes this appliance forget a vault and its key.
-func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control.VaultChange, error) {
-	all, err := a.Vaults(ctx, control.None{})
-	if err != nil {
-		return control.VaultChange{}, err
-	}
-	i := slices.IndexFunc(all, func(v control.Vault) bool { return v.Name == req.Vault })
-	if i < 0 && req.Lost {
-		return a.forgetUnknownVault(ctx, req)
-	}
-	if i < 0 {
-		return control.VaultChange{}, fail.VaultNotFound(req.Vault)
-	}
-	v := all[i]
-	account, err := a.svc.Snapshots.LeavingPlace(ctx, model.VaultPool(v.Name))
-	if err != nil {
-		return control.VaultChange{}, err
-	}
-	givenUp, err := a.removeVault(ctx, req)
-	if err != nil {
-		return control.VaultChange{}, err
-	}
-	change := control.VaultChange{Vault: v, Known: true, Plan: req.Would("forget vault %s and its recovery key; its files stay", v.Name)}
-	change.GivenUp = givenUp
-	addGivenUp(change.Plan, givenUp)
-	change.Warnings = []string{"afterwards, only the recovery sheet opens it"}
-	if !v.Confirmed {
-		change.Warnings = append(change.Warnings, "its key has not been confirmed, so you may not have that sheet")
-	}
-	change.History = a.svc.View.History(account)
-	if req.DryRun {
-		change.Plan.Facts = append(change.Plan.Facts, a.style().VaultHistory(change.History)...)
-	}
-	return change, nil
 }
 
 // LimitVault limits the total bandwidth to a vault. It also applies to active runs.

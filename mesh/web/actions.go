@@ -116,6 +116,10 @@ var actions = map[string]func(*Server, *http.Request) (*form.Form, error){
 	"add-disk":       (*Server).addDisk,
 	"replace-target": (*Server).replaceTarget,
 
+	"place-settings": withPlace((*Server).editPlace),
+	"replace-place":  withPlace((*Server).replacePlace),
+
+	"reuse-vault":   (*Server).useVaultAgain,
 	"add-vault":     (*Server).addVault,
 	"rekey-vault":   withVault((*Server).rekeyVault),
 	"confirm-vault": withVault((*Server).confirmVault),
@@ -173,6 +177,8 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	sessionOf(r.Context()).Data.secrets.Restore(r.Form, built.Fields)
 	form.ApplyAnswers(r.Form, built.Fields)
 	f := &form.State{Form: built, Action: form.ActionURL(r, built), Back: v.url(r)}
+	f.Previewed = cmp.Or(f.Previewed, r.PostFormValue(form.PreviewedParam)) // it lasts until there is another preview
+	f.KeepUntouched(r.Form)
 	f.Narrow(r)
 	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
@@ -188,7 +194,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 			if err := s.recordEndOfSetup(ctx); err != nil {
 				s.Log.Warn("end of the set-up not recorded", "err", err)
 			}
-			sessionOf(ctx).Data.outcome.Store(&result)
+			nowAndOnRepeat(ctx, func() { sessionOf(ctx).Data.outcome.Store(&result) })
 			s.redirect(w, r, cmp.Or(result.Next, f.Back))
 			return
 		}

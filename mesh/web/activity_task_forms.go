@@ -72,7 +72,7 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form.Form, error)
 		return s.API.EditTask(ctx, control.EditTask{Task: t.Name, Set: patch, Dry: dry})
 	}
 	return &form.Form{
-		Title: "Settings of " + t.Name, Button: "Save", Fields: settings.choices(l),
+		Title: "Settings of " + t.Name, Button: "Save", Edits: true, Fields: settings.choices(l),
 		Intro: []string{"These settings apply only to " + l.taskScope(t) + "."},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
@@ -114,7 +114,7 @@ func (l locale) taskScope(t control.Task) string {
 func (s *Server) renameTask(_ context.Context, t control.Task) (*form.Form, error) {
 	req := control.RenameTask{Task: t.Name}
 	return &form.Form{
-		Title: "Rename " + t.Name, Button: "Rename",
+		Title: "Rename " + t.Name, Button: "Rename", Edits: true,
 		Fields: []*form.Field{{
 			Name: "name", Label: "Task name", Value: t.Name, Read: form.Into(&req.Name, form.Required),
 			Codes: []string{problem.CodeBadName, problem.CodeTaskExists},

@@ -52,7 +52,7 @@ func (s *Server) routes() http.Handler {
 	closed.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, fail.NoSuchRequest(r.Method+" "+shell.Plain(r.URL.Path)))
 	})
-	return s.sameOrigin(open)
+	return s.sameOrigin(s.once(open))
 }
 
 func (s *Server) viewRoutes() *http.ServeMux {

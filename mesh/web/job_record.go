@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"slices"
 
@@ -26,8 +25,7 @@ const continuesParam = "continues"
 
 // withOrigin adds to ctx the origin of a job that r may start with the form f.
 func withOrigin(ctx context.Context, r *http.Request, f *form.Form) context.Context {
-	query := maps.Clone(r.Form)
-	query.Del("confirmed")
+	query := form.WithoutBookkeeping(r.Form)
 	query.Del(continuesParam)
 	for _, one := range f.Fields {
 		if one.Shown() == "" {

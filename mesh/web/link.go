@@ -49,6 +49,8 @@ func replicaURL(address string) string { return "/receive/" + url.PathEscape(add
 
 func policyURL(name string) string { return "/policies/" + url.PathEscape(name) }
 
+func placeURL(address string) string { return "/places/" + url.PathEscape(address) }
+
 func vaultURL(name string) string { return "/vaults/" + url.PathEscape(name) }
 
 func sheetURL(vault string) string { return vaultURL(vault) + "/sheet" }

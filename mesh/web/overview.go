@@ -73,6 +73,7 @@ func (l locale) overviewOf(st control.Status, vaults []control.Vault) overview {
 	}
 	slices.SortStableFunc(cards, func(a, b causeCard) int { return seq.TrueFirst(a.Tone != idle, b.Tone != idle) })
 	offerRecoveryOnce(cards)
+	offerRoom(cards, placesIn(st, vaults))
 	o.Causes = fold(cards)
 	if slices.ContainsFunc(cards, func(c causeCard) bool { return c.Tone == bad }) && st.Verdict.Level != "" {
 		o.Verdict.Tone = bad

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/remedy"
@@ -101,6 +102,19 @@ func offerRecoveryOnce(cards []causeCard) {
 		for _, hint := range card.Hints {
 			r := remedy.Of(hint)
 			isOffered[button{r.On, r.Path}] = true
+		}
+	}
+}
+
+// offerRoom adds the ways out of each full place to the first card that is about it.
+func offerRoom(cards []causeCard, places []storagePlace) {
+	for _, p := range seq.Filter(places, storagePlace.isFull) {
+		isAboutIt := func(w control.Condition) bool {
+			isRefused := func(t control.Task) bool { return t.Name == w.Subject && fail.IsLackOfRoom(t.Code) }
+			return slices.ContainsFunc(p.Tasks, isRefused)
+		}
+		if i := slices.IndexFunc(cards, func(c causeCard) bool { return slices.ContainsFunc(c.Warnings, isAboutIt) }); i >= 0 {
+			cards[i].Links = append(cards[i].Links, p.RoomLinks()...)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"embed"
 	"html/template"
 	"io/fs"
@@ -28,7 +29,7 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
 		"shareURL": shareURL, "taskURL": taskURL,
 		"runURL": runURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
-		"vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
+		"placeURL": placeURL, "vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
 		"remedies": roots.remedies, "onHost": container.Hints, "pair": pair, "icon": icon, "mark": mark, "toneOf": toneOf,
 		"silence": say.Silence,
 		"plain":   plain, "capital": say.Capital, "join": strings.Join,
@@ -116,9 +117,10 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	if p.Node, err = s.API.Node(); err != nil {
 		s.Log.Error("cannot render page", "page", name, "err", err)
 	}
+	_, isOpen := w.(*buffer)
 	if p.Tab != "" {
 		p.Jobs = s.jobs.list()
-		if _, isOpen := w.(*buffer); !isOpen {
+		if isAbandoned := r.Context().Err() != nil; !isOpen && !isAbandoned {
 			p.Outcome = sessionOf(r.Context()).Data.outcome.Swap(nil)
 			p.Jobs = s.jobs.listForNewPage()
 		}
@@ -133,5 +135,9 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	w.Write(body.Bytes()) //nolint:errcheck,gosec // a write error means that the client is gone
+	id := rand.Text()
+	if isOpen { // the script fills in that of the open page
+		id = ""
+	}
+	w.Write(markForms(body.Bytes(), id)) //nolint:errcheck,gosec // a write error means that the client is gone
 }

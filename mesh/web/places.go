@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -37,7 +38,9 @@ type storagePlace struct {
 	Out    int // shares that this appliance sends to it
 	In     int // shares that this appliance holds for it
 
-	Policies []string // that copy to it from this appliance, sorted
+	Tasks    []control.Task // that send to it from this appliance
+	Policies []string       // that maintain the enabled ones, sorted
+	IsUnused bool           // it could take copies of the shares of this appliance, and gets none
 
 	Held     int64 // shares in a vault of another appliance
 	HasDisks bool  // some pools of this appliance are places of their own
@@ -49,25 +52,42 @@ func (p storagePlace) IsAppliance() bool { return p.Kind == appliancePlace }
 // IsVault reports whether the place is a vault of any member.
 func (p storagePlace) IsVault() bool { return p.Kind == vaultPlace }
 
-// SyncTarget returns the value of control.SyncShares.To for a disk that may be unplugged, is there and gets copies.
-// It returns "" for other places.
-func (p storagePlace) SyncTarget() string {
-	if p.Disk.Pool == "" || p.Absent || p.Out == 0 {
-		return ""
+// Address selects the place in a command.
+func (p storagePlace) Address() string {
+	if p.IsAppliance() {
+		return p.Name
 	}
 	return p.Host.Name + ":" + p.pool
 }
 
-// MissingDisk returns the value of control.ForgetPool.Pool for a disk that is unplugged from an appliance that is there.
-// It returns "" for other places.
-func (p storagePlace) MissingDisk() string {
-	switch {
-	case p.Kind != diskPlace || !p.Absent || p.Host.State != control.Online:
-		return ""
-	case p.Host.Self:
-		return p.pool
+// URL returns the page of the place.
+func (p storagePlace) URL() string {
+	if p.Vault != nil {
+		return vaultURL(p.Name)
 	}
-	return p.Host.Name + ":" + p.pool
+	return placeURL(p.Address())
+}
+
+// isOurs reports whether this appliance can send copies to the place.
+func (p storagePlace) isOurs() bool {
+	if p.IsVault() {
+		return p.Vault != nil
+	}
+	return !p.IsAppliance() || !p.Host.Self
+}
+
+// targets returns the pools of the place to which tasks send, as APPLIANCE:POOL.
+func (p storagePlace) targets() (addresses []string) {
+	for _, t := range p.Tasks {
+		addresses = append(addresses, t.Target+":"+t.TargetPool)
+	}
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
+}
+
+// isFull reports whether the place has refused a copy for lack of room.
+func (p storagePlace) isFull() bool {
+	return slices.ContainsFunc(p.Tasks, func(t control.Task) bool { return t.Enabled && fail.IsLackOfRoom(t.Code) })
 }
 
 // Icon returns the symbol of the place's kind.
@@ -83,12 +103,7 @@ func (p storagePlace) Icon() string {
 }
 
 // Anchor returns the id of the place's row.
-func (p storagePlace) Anchor() string {
-	if !p.IsAppliance() {
-		return "place-" + p.Host.Name + ":" + p.pool
-	}
-	return "place-" + p.Name
-}
+func (p storagePlace) Anchor() string { return "place-" + p.Address() }
 
 // poolName identifies a pool in the mesh.
 type poolName struct{ appliance, pool string }
@@ -118,7 +133,11 @@ func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 		}
 		sent := map[string][]control.Task{} // by pool
 		for _, t := range st.Send {
-			if t.Enabled && t.Target == a.Name {
+			if t.Target != a.Name {
+				continue
+			}
+			find(t.TargetPool).Tasks = append(find(t.TargetPool).Tasks, t)
+			if t.Enabled {
 				sent[t.TargetPool] = append(sent[t.TargetPool], t)
 			}
 		}
@@ -130,7 +149,26 @@ func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 		received := seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == a.Name && !a.Self })
 		own[0].In = len(sharecount.Group(received, sharecount.OfReplica))
 	}
+	for i, p := range places {
+		places[i].IsUnused = p.isUnusedIn(st)
+	}
 	return places
+}
+
+func (p storagePlace) isUnusedIn(st control.Status) bool {
+	hasShares := len(st.Send) > 0 || len(st.Verdict.WithoutTask) > 0
+	if !hasShares || !p.isOurs() || p.Absent || len(p.Tasks) > 0 {
+		return false
+	}
+	switch p.Kind {
+	case vaultPlace:
+		return p.Vault.Confirmed
+	case diskPlace: // it is a place because another member uses it
+		return false
+	case appliancePlace:
+	}
+	usesItsDisk := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Target == p.Name })
+	return !usesItsDisk && !p.Host.Draining && !p.Host.TrustWithdrawn
 }
 
 // withPoliciesOf adds the policies that maintain some tasks to a sorted list.
@@ -155,7 +193,7 @@ func disksIn(st control.Status) []control.Disk {
 	}
 	for _, t := range st.Send {
 		target := poolName{t.Target, t.TargetPool}
-		if t.Enabled && t.Target == st.Node.Appliance && !known[target] {
+		if t.Target == st.Node.Appliance && !known[target] {
 			known[target] = true
 			disks = append(disks, control.Disk{Appliance: t.Target, Pool: t.TargetPool})
 		}

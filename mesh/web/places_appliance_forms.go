@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"btrmesh/internal/problem"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/web/form"
@@ -73,35 +74,18 @@ func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*f
 			joined, err := s.API.Join(ctx, req)
 			result := form.Done("Paired with %s.", joined.Inviter)
 			result.Next = next(joined)
+			if result.Next == "" && joined.MayWriteInto != "" && r.URL.Path != setupPath { // the set-up has its own offer
+				result.Hints = []string{shell.Command("to copy your shares there: sudo btrmesh protect --to %s", joined.Inviter)}
+			}
 			return result, err
 		},
 	}, err
 }
 
-func (s *Server) removeAppliance(r *http.Request) (*form.Form, error) {
-	req := control.RemoveAppliance{Appliance: param(r, "appliance")}
-	return &form.Form{
-		Title: "Remove " + req.Appliance + "?", Button: "Remove " + req.Appliance, Danger: true,
-		Intro: []string{
-			"All appliances disconnect from it within seconds, and tasks that copy to it stop. Its copies remain on its disks, but you can no longer restore from them here.",
-			"To rejoin the mesh, it needs a new identity and a new invitation.",
-		},
-		Fields: []*form.Field{form.Checkbox("lost", "It is lost or stolen", &req.Lost), form.Confirmation(req.Appliance)},
-		Submit: func(ctx context.Context) (form.Outcome, error) {
-			_, err := s.API.RemoveAppliance(ctx, req)
-			removed := form.Done("Removed %s.", req.Appliance)
-			if r.PathValue("appliance") != "" { // its own page is gone
-				removed.Next = "/places"
-			}
-			return removed, err
-		},
-	}, nil
-}
-
 func (s *Server) setSite(r *http.Request) (*form.Form, error) {
 	site, err := s.API.Site(r.Context(), control.None{})
 	return &form.Form{
-		Title: "Site of " + s.API.Name(), Button: "Save",
+		Title: "Site of " + s.API.Name(), Button: "Save", Edits: true,
 		Fields: []*form.Field{{
 			Name: "site", Label: "Site", Value: site.Site, Read: form.Into(&site.Site, form.Trimmed), Codes: []string{problem.CodeUsage},
 			Help: "For example home or office. Policies prefer to put copies at different sites.",

@@ -24,7 +24,7 @@ func (s *Server) turnGatewayOn(r *http.Request) (*form.Form, error) {
 	}
 	var limit int64
 	return &form.Form{
-		Title: "Make " + s.API.Name() + " a gateway", Button: "Save",
+		Title: "Make " + s.API.Name() + " a gateway", Button: "Save", Edits: true,
 		Intro: []string{"A gateway connects appliances that cannot reach each other. They must be able to reach its port, over TCP and UDP."},
 		Fields: []*form.Field{{
 			Name: "bwlimit", Label: "Bandwidth limit", Value: input.SizeText(orZero(now.LimitBytesPerSecond)), Default: "off",

@@ -100,7 +100,8 @@ func (s *Server) limitGuest(r *http.Request) (*form.Form, error) {
 	}
 	req := control.LimitGuest{Guest: found.Guest.Name, QuotaBytes: new(int64), MinKeepSeconds: new(int64)}
 	return &form.Form{
-		Title: "Limits of guest " + req.Guest, Button: "Save", Fields: termsFields(found.Guest, req.QuotaBytes, req.MinKeepSeconds),
+		Title: "Limits of guest " + req.Guest, Button: "Save", Edits: true,
+		Fields: termsFields(found.Guest, req.QuotaBytes, req.MinKeepSeconds),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.LimitGuest(ctx, req)
 			return withWarnings(form.Done("Saved the limits of %s.", req.Guest), change.Warnings), err

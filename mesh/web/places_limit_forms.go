@@ -33,7 +33,7 @@ func (s *Server) limitAppliance(r *http.Request) (*form.Form, error) {
 func limitForm(place string, current bandwidth.Limit, save func(context.Context, bandwidth.Limit) error) *form.Form {
 	var limit bandwidth.Limit
 	return &form.Form{
-		Title: "Limit the speed to " + place, Button: "Save",
+		Title: "Limit the speed to " + place, Button: "Save", Edits: true,
 		Intro: []string{"All shares together stay within this limit. It also applies to the copies that are running."},
 		Fields: []*form.Field{{
 			Name: "bwlimit", Label: "Bandwidth limit", Value: input.LimitText(current), Default: "off",

@@ -30,8 +30,14 @@ type placeGroup struct {
 
 type placeRow struct {
 	storagePlace
-	Notes []string
-	Uses  []poolUse
+	Notes   []string
+	Uses    []poolUse
+	Actions []placeAction
+}
+
+func (l locale) placeRowOf(p storagePlace, st control.Status, links []peerLink, split shareSplit) placeRow {
+	notes := slices.Concat(l.placeNotes(p, links), l.testNotes(p, st), l.reachNotes(p, st))
+	return placeRow{storagePlace: p, Notes: notes, Uses: l.poolUses(p, split), Actions: l.actionsOf(p)}
 }
 
 func (s *Server) places(r *http.Request) (any, error) {
@@ -70,8 +76,7 @@ func (l locale) placesPageOf(st control.Status, vaults []control.Vault, measured
 			shown.Groups = append(shown.Groups, placeGroup{Site: site})
 		}
 		group := &shown.Groups[len(shown.Groups)-1]
-		notes := slices.Concat(l.placeNotes(p, links), l.testNotes(p, st), l.reachNotes(p, st))
-		group.Rows = append(group.Rows, placeRow{p, notes, l.poolUses(p, split)})
+		group.Rows = append(group.Rows, l.placeRowOf(p, st, links, split))
 	}
 	return shown
 }
@@ -176,7 +181,7 @@ func (l locale) describeMap(places []storagePlace, links []peerLink) string {
 
 func (l locale) placeNotes(p storagePlace, links []peerLink) []string {
 	if p.Kind == diskPlace {
-		return l.diskNotes(p)
+		return append([]string{"Disk of " + p.Host.Name}, l.plugNotes(p)...)
 	}
 	if p.IsVault() {
 		return l.vaultNotes(p)
@@ -207,21 +212,23 @@ func (l locale) placeNotes(p storagePlace, links []peerLink) []string {
 	return notes
 }
 
-func (l locale) diskNotes(p storagePlace) []string {
-	notes := []string{"Disk of " + p.Host.Name}
+// plugNotes says whether the disk of a place may be unplugged, or when it is due back.
+func (l locale) plugNotes(p storagePlace) []string {
 	switch d := p.Disk; {
-	case d.State == control.DiskReady:
-		return append(notes, "Safe to unmount and unplug")
+	case d.State == control.DiskReady && !d.HasShares:
+		return []string{"Safe to unmount and unplug"}
 	case d.State == control.DiskInUse, d.State == control.DiskUpdating:
-		return append(notes, "In use; leave it plugged in")
+		return []string{"In use; leave it plugged in"}
 	case d.State == control.DiskBlocked:
-		return append(notes, "Mounted, but cannot take copies")
+		return []string{"Mounted, but cannot take copies"}
 	case d.Overdue:
-		return append(notes, "Was due back on "+l.Date(d.DueAt))
+		return []string{"Was due back on " + l.Date(d.DueAt)}
 	case d.State == control.DiskAway:
-		return append(notes, "Due back by "+l.Date(d.DueAt))
+		return []string{"Due back by " + l.Date(d.DueAt)}
+	case d.State == "" && p.Out > 0 && !p.Absent:
+		return []string{"Its settings do not allow it to be unplugged"}
 	}
-	return notes
+	return nil
 }
 
 // has reports whether a pool belongs to p.

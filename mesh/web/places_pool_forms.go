@@ -44,7 +44,7 @@ func (s *Server) allowPool(r *http.Request) (*form.Form, error) {
 		shares = append(slices.Clone(shares), more)
 	}
 	return &form.Form{
-		Title: "Access of " + grantee + " to pool " + req.Pool, Button: "Save",
+		Title: "Access of " + grantee + " to pool " + req.Pool, Button: "Save", Edits: true,
 		Fields: []*form.Field{{
 			Name: "quota", Label: "Quota", Value: input.SizeText(orZero(current.QuotaBytes)), Default: "off",
 			Help: "For example 500G or 2 TB.", Read: form.Into(&req.QuotaBytes, input.SizeOrOff),

@@ -54,58 +54,6 @@ func (s *Server) adoptPool(r *http.Request) (*form.Form, error) {
 	return f, nil
 }
 
-func (s *Server) forgetPool(r *http.Request) (*form.Form, error) {
-	pool := param(r, "pool")
-	isLost := param(r, "lost") != ""
-	would, err := s.API.ForgetPool(r.Context(), control.ForgetPool{Pool: pool, Lost: isLost, Dry: dryRun})
-	if err != nil {
-		return nil, err
-	}
-	intro := append(s.plannedFacts(would.Plan), "No copy is deleted. If the disk had your own shares and has died, choose Recover instead.")
-	if would.Warning != "" {
-		intro = append(intro, sentence(would.Warning))
-	}
-	return &form.Form{
-		Title: "Forget the disk of pool " + pool + "?", Button: "Forget the disk", Danger: true, Intro: intro,
-		Fields: []*form.Field{form.Confirmation(pool)},
-		Submit: func(ctx context.Context) (form.Outcome, error) {
-			_, err := s.API.ForgetPool(ctx, control.ForgetPool{Pool: pool, Lost: isLost})
-			return form.Done("Forgot pool %s.", pool), err
-		},
-	}, nil
-}
-
-func (s *Server) forgetAppliance(r *http.Request) (*form.Form, error) {
-	req := control.RemoveAppliance{Appliance: param(r, "appliance"), Lost: true, Forget: true}
-	preview := req
-	preview.Dry = dryRun
-	would, err := s.API.RemoveAppliance(r.Context(), preview)
-	if err != nil {
-		return nil, err
-	}
-	return &form.Form{
-		Title: "Forget " + would.Appliance + "?", Button: "Forget the appliance", Danger: true,
-		Intro:  append(s.plannedFacts(would.Plan), "To rejoin the mesh, it needs a new identity and a new invitation."),
-		Fields: []*form.Field{form.Confirmation(would.Appliance)},
-		Submit: func(ctx context.Context) (form.Outcome, error) {
-			_, err := s.API.RemoveAppliance(ctx, req)
-			return form.Done("Forgot %s.", would.Appliance), err
-		},
-	}, nil
-}
-
-// plannedFacts is like plannedEffect, and adds the facts of the plan.
-func (s *Server) plannedFacts(plan *control.Plan) []string {
-	lines := s.plannedEffect(plan)
-	if plan == nil {
-		return lines
-	}
-	for _, fact := range factLines(plan.Facts) {
-		lines = append(lines, sentence(fact))
-	}
-	return lines
-}
-
 // plannedEffect describes the plan of a dry run, which is nil if there is nothing to do.
 func (s *Server) plannedEffect(plan *control.Plan) []string {
 	if plan == nil {

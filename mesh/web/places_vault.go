@@ -7,7 +7,6 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -36,56 +35,6 @@ func withVault(build func(*Server, control.Vault) *form.Form) func(*Server, *htt
 		}
 		return build(s, v), nil
 	}
-}
-
-// vaultPage is the data of the page of a vault.
-type vaultPage struct {
-	control.Vault
-	Kind       string
-	Standing   standing
-	Target     string // selects the vault in the forms that choose a place
-	Copies     paged[control.Replica]
-	Foreign    []string // the shares of another appliance, which a recovery restores
-	Operations []control.Operation
-	Omissions  []string
-	Policies   []string // that copy to it
-}
-
-func (s *Server) vault(r *http.Request) (any, error) {
-	v, err := s.vaultOf(r)
-	if err != nil {
-		return nil, err
-	}
-	replicas, err := s.API.Replicas(r.Context(), control.Where{})
-	if err != nil {
-		return nil, err
-	}
-	replicas = slices.DeleteFunc(replicas, func(one control.Replica) bool { return one.Pool != v.Pool })
-	subjects, err := s.subjects(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	shown := vaultPage{
-		Vault: v, Kind: vaultKind(v), Standing: vaultStanding(v.State), Target: s.API.Name() + ":" + v.Pool,
-		Copies: paginate(r, replicas, func(one control.Replica) string { return one.Share }),
-	}
-	shown.Omissions = s.locale().omissionsIn(v.Pool, subjects)
-	tasks, err := s.API.Tasks(r.Context(), control.TasksRequest{Enabled: true})
-	if err != nil {
-		return nil, err
-	}
-	shown.Policies = withPoliciesOf(seq.Filter(tasks, func(t control.Task) bool { return t.TargetPool == v.Pool }), nil)
-	isHere := map[string]bool{}
-	for _, of := range subjects {
-		isHere[of.Share] = isHere[of.Share] || of.Replica == nil
-	}
-	shown.Foreign = seq.Filter(v.Shares, func(share string) bool { return !isHere[share] })
-	for _, o := range s.API.Operations() {
-		if o.Subject == v.Pool && o.EndedAt.IsZero() {
-			shown.Operations = append(shown.Operations, o)
-		}
-	}
-	return shown, nil
 }
 
 // isVaultWork reports whether an operation checks or prunes a vault.

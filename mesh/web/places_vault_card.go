@@ -40,11 +40,12 @@ func vaultPlacesOf(host control.Appliance, st control.Status, local []control.Va
 		}
 	}
 	for i, p := range places {
-		isAway := func(d control.Disk) bool {
-			return d.Appliance == host.Name && d.Pool == p.pool && d.State == control.DiskAway
+		j := slices.IndexFunc(st.Disks, func(d control.Disk) bool { return d.Appliance == host.Name && d.Pool == p.pool })
+		if j < 0 {
+			continue
 		}
-		if j := slices.IndexFunc(st.Disks, isAway); j >= 0 {
-			places[i].Disk = st.Disks[j]
+		places[i].Disk = st.Disks[j]
+		if st.Disks[j].State == control.DiskAway {
 			places[i].Tone, places[i].State = diskState(st.Disks[j])
 			places[i].Absent = true
 		}
@@ -136,8 +137,8 @@ func (l locale) vaultNotes(p storagePlace) []string {
 	if p.Vault.Confirmed {
 		notes = append(notes, "Recovery key confirmed")
 	}
-	if p.Disk.State == control.DiskAway {
-		notes = append(notes, "Due back by "+l.Date(p.Disk.DueAt))
+	if isRemote(*p.Vault) && !p.Absent { // there is nothing to unplug
+		return notes
 	}
-	return notes
+	return append(notes, l.plugNotes(p)...)
 }

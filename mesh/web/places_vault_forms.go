@@ -97,7 +97,7 @@ func (s *Server) changeVault(r *http.Request) (*form.Form, error) {
 		return result, nil
 	}
 	return &form.Form{
-		Title: "Credentials and location of " + v.Name, Button: "Save", Warn: s.warnOfTakeover(a),
+		Title: "Credentials and location of " + v.Name, Button: "Save", Edits: true, Warn: s.warnOfTakeover(a),
 		Fields: withLocation(cmp.Or(param(r, locationInput), v.Location), append(fields, takeOver)),
 		Intro:  []string{"This moves no data. A new location must hold the files of this vault already."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
@@ -256,26 +256,6 @@ func (s *Server) stopVaultWork(v control.Vault) *form.Form {
 			return form.Done("Stopped the work on vault %s.", v.Name), s.API.CheckVault(ctx, control.CheckVault{Vault: v.Name, Cancel: true}, nil)
 		},
 	}
-}
-
-func (s *Server) removeVault(r *http.Request) (*form.Form, error) {
-	name := param(r, "vault")
-	isLost := param(r, "lost") != ""
-	would, err := s.API.RemoveVault(r.Context(), control.RemoveVault{Vault: name, Lost: isLost, Dry: dryRun})
-	if err != nil {
-		return nil, err
-	}
-	intro := s.plannedFacts(would.Plan)
-	for _, warning := range would.Warnings {
-		intro = append(intro, "Warning: "+s.plain(warning)+".")
-	}
-	return &form.Form{
-		Title: "Remove vault " + name + "?", Button: "Remove vault", Danger: true, Intro: intro, Fields: []*form.Field{form.Confirmation(name)},
-		Submit: func(ctx context.Context) (form.Outcome, error) {
-			_, err := s.API.RemoveVault(ctx, control.RemoveVault{Vault: name, Lost: isLost})
-			return form.Outcome{Notice: "Removed vault " + name + " and its key", Next: "/places"}, err
-		},
-	}, nil
 }
 
 // recoverFromVault takes over a vault, and leads to the form that recovers its shares.

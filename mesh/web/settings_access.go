@@ -155,7 +155,7 @@ func (s *Server) changeListen(r *http.Request) (*form.Form, error) {
 	}
 	before := request()
 	return &form.Form{
-		Title: "Change the address of the web UI", Button: "Change address", Fields: fields,
+		Title: "Change the address of the web UI", Button: "Change address", Edits: true, Fields: fields,
 		Warn: func(context.Context) ([]string, error) {
 			if request() == before {
 				return nil, nil

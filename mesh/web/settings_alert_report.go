@@ -34,7 +34,8 @@ func (s *Server) setReport(r *http.Request) (*form.Form, error) {
 		return nil, problem.Fail(problem.CodeChannelNotFound)
 	}
 	return &form.Form{
-		Title: "Reports to " + req.Name, Button: "Save", Fields: []*form.Field{reportField(&req.Report, alerts.Channels[i].Report)},
+		Title: "Reports to " + req.Name, Button: "Save", Edits: true,
+		Fields: []*form.Field{reportField(&req.Report, alerts.Channels[i].Report)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.SetAlertReport(ctx, req)
 			if change.Channel.Report == "" {

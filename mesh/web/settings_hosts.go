@@ -88,7 +88,7 @@ func (s *Server) changeHosts(*http.Request) (*form.Form, error) {
 	}
 	var hosts []string
 	return &form.Form{
-		Title: "Change the names of the web UI", Button: "Save names",
+		Title: "Change the names of the web UI", Button: "Save names", Edits: true,
 		Intro: []string{"IP addresses always work, and so does this appliance's own name in the local network."},
 		Fields: []*form.Field{{
 			Name: "hosts", Label: "Other names", Kind: form.LinesField, Value: strings.Join(stored.Hosts, "\n"), Read: form.Into(&hosts, parseHosts),

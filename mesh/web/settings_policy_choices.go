@@ -78,6 +78,11 @@ func (c policyChoices) placeOptions(current []string) []form.Option {
 			local = append(local, o)
 		}
 	}
+	for _, name := range current {
+		if count[name] > 1 {
+			remote = append(remote, form.Option{Value: name, Label: name + ", any pool that accepts copies"})
+		}
+	}
 	vaults := c.vaultOptions(c.vaults)
 	for i, v := range c.vaults {
 		if slices.Contains(current, v.Name) {

@@ -178,7 +178,7 @@ func (s *Server) editPolicy(r *http.Request) (*form.Form, error) {
 		return s.API.EditPolicy(ctx, e.request(dry))
 	}
 	return &form.Form{
-		Title: "Settings of policy " + p.Name, Button: "Save", Fields: fields,
+		Title: "Settings of policy " + p.Name, Button: "Save", Edits: true, Fields: fields,
 		Intro: []string{"These settings apply to " + s.locale().policyScope(p) + ". A share that you have given a longer history keeps it."},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
@@ -193,10 +193,10 @@ func (s *Server) editPolicy(r *http.Request) (*form.Form, error) {
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := edit(ctx, control.Dry{})
-			if change.Unchanged {
+			if err != nil || change.Unchanged {
 				return form.Done("Nothing changed."), err
 			}
-			return form.Done("Saved the settings."), err
+			return form.Outcome{Notice: "Saved the settings", Details: factLines(s.locale().describePolicyEdit(p, change))}, nil
 		},
 	}, nil
 }

@@ -256,6 +256,10 @@ func (f setupFacts) protect() setupStep {
 		if copied < shares {
 			step.Actions = []stepAction{{Label: "See the progress", URL: "/"}}
 		}
+		for _, p := range seq.Filter(placesIn(f.status, f.vaults), func(p storagePlace) bool { return p.IsUnused }) {
+			step.Text += " Nothing is copied to " + p.Name + " yet."
+			step.Actions = append(step.Actions, stepAction{Label: "Use " + p.Name + "…", URL: link(setupPath, "do", "protect", "to", p.Address())})
+		}
 	}
 	return step
 }

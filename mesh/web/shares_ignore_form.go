@@ -43,7 +43,7 @@ func (e *settingsEditor) offerIgnore() *form.Field {
 	slices.SortStableFunc(rules, func(a, b string) int { return position(a) - position(b) })
 	f := &form.Field{
 		Name: "ignore", Label: setting.Ignore.Label, Help: setting.Ignore.Help, Kind: form.PickField, Value: strings.Join(rules, "\n"),
-		Group: &form.PickGroup{Other: "Other patterns, one per line", Offered: clutter, ParseNames: form.Lines},
+		Group: &form.PickGroup{Other: "Other patterns, one per line", Offered: clutter, IsOrdered: true, ParseNames: form.Lines},
 	}
 	f.Read = func(what, text string) error {
 		if !f.Edited {
@@ -89,7 +89,8 @@ func (s *Server) ignoreFiles(r *http.Request) (*form.Form, error) {
 			return owner.edit(ctx, task.Patch{Ignore: &wanted.Ignore, IgnoreCaches: &wanted.IgnoreCaches}, dry)
 		}
 		return &form.Form{
-			Title: "Leave files out of " + strings.Replace(t.TargetPool, "/", " ", 1), Button: "Save", Fields: []*form.Field{e.offerIgnore()},
+			Title: "Leave files out of " + strings.Replace(t.TargetPool, "/", " ", 1), Button: "Save", Edits: true,
+			Fields: []*form.Field{e.offerIgnore()},
 			Intro:  []string{"This applies to new copies of " + owner.scope + ". Existing restore points keep their files."},
 			DryRun: func(ctx context.Context) ([]control.Fact, error) { return edit(ctx, dryRun) },
 			Submit: func(ctx context.Context) (form.Outcome, error) {

@@ -38,9 +38,12 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 	var fields []*form.Field
 	if unused := s.API.Destinations(r.Context()); len(choices.vaults) > 0 || len(unused) > 0 || len(req.To) > 0 {
 		target := protectTargetField(choices, unused, hasPolicy, &req.To)
+		if r.Form.Has(target.Name) { // it selects the stored values, and is none itself
+			target.Value = param(r, target.Name)
+		}
 		fields = append(fields, target)
 		if !hasPolicy { // a policy keeps its interval
-			current = proposeFor([]string{cmp.Or(param(r, "to"), target.Value)}, current)
+			current = proposeFor([]string{target.Value}, current)
 		}
 	}
 	settings := editSettings(current, false)
@@ -55,7 +58,7 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 		return s.API.Protect(ctx, req)
 	}
 	return &form.Form{
-		Title: "Protect " + share, Button: "Protect", Fields: fields,
+		Title: "Protect " + share, Button: "Protect", Edits: true, Fields: fields,
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := protect(ctx, dryRun)
 			if err != nil {
@@ -74,7 +77,7 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := protect(ctx, control.Dry{})
 			if say.OnlyEditsCopies(change) {
-				return form.Outcome{Notice: "Saved the settings of " + share, Next: "/shares"}, err
+				return form.Outcome{Notice: "Saved the settings of " + share, Details: factLines(s.describeCopyEdits(change)), Next: "/shares"}, err
 			}
 			return leadToSheet(form.Outcome{
 				Notice: "Policy " + change.Policy.Name + " protects " + share, Next: policyURL(change.Policy.Name),

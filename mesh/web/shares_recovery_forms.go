@@ -131,7 +131,9 @@ func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*for
 	}
 	f.PlanRestore = func(ctx context.Context) (*form.RestorePreview, error) {
 		p, err := s.recoveryPlan(ctx, req)
-		f.Previewed = adoptionsOf(p)
+		if err == nil {
+			f.Previewed = adoptionsOf(p)
+		}
 		preview := s.locale().previewOf(p.Restore, append(say.NewerSnapshots(p), p.Warnings...)...)
 		s.locale().addRecoverySteps(preview, p)
 		return preview, err

@@ -75,6 +75,7 @@ type Server struct {
 	nextURL    atomic.Pointer[string] // of the address that the web UI is about to move to; may be nil
 	openShares openShares
 	searches   fileSearches
+	clicks     clicks
 
 	mu      sync.Mutex
 	address string // current listen address; empty if not listening
@@ -105,6 +106,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.jobs.watch(ctx.Err)
 	defer s.jobs.stop()
 	defer s.searches.stop()
+	defer s.clicks.stop()
 	announce := sync.OnceFunc(func() { close(s.started) })
 	for answer := make(chan error, 1); answer != nil; {
 		l, err := s.listen(ctx)

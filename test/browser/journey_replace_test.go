@@ -38,7 +38,7 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	page := openBrowser(t, source)
 	other := page.newTab(successor)
 
-	page.click("Places", "Move copies away from nas-b")
+	page.click("Places", "Replace nas-b")
 	page.waitForText("No other appliance can take the copies")
 	page.click("Pair an appliance", "Invite…")
 	page.submit("Create invitation")
@@ -53,7 +53,7 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	page.waitFor(`document.querySelector('[aria-label="Open nas-c"]')?.href === "` + other.at + `/"`)
 	page.waitFor(`document.getElementById("place-nas-b").innerText.includes("photos")`)
 	page.checkLayout("places")
-	page.click("Move copies away from nas-b", "Choose the new place…")
+	page.click("Replace nas-b", "Choose the new place…")
 	page.waitForText("photos to nas-c, about")
 	page.checkLayout("replace-form")
 	page.submit("Start copying")

@@ -61,7 +61,7 @@ func (l lab) policies() {
 	l.a.wantStored(l.t, showPolicy, `"enabled":true`)
 
 	const placeCopy = "policy add probe --share photos-rescue --copies 1 --every 1h --dry-run"
-	page.click("Appliances", "Move copies away from nas-b", "Only stop new copies…")
+	page.click("Appliances", "Manage nas-b", "Replace nas-b", "Only stop new copies…")
 	page.submit("Apply")
 	l.a.wantStored(l.t, placeCopy, `!"placed"`)
 	page.click("Keep using nas-b…")

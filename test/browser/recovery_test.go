@@ -112,7 +112,7 @@ func (l lab) replaceAndRecover() {
 	successor.wantFile(l.t, "home/inner/letter", photo)
 	successor.wantStored(l.t, "task list", "home-nas-b")
 
-	holder.click("Appliances", "Remove nas-a")
+	holder.click("Appliances", "Manage nas-a", "Remove nas-a")
 	holder.toggle("It is lost or stolen")
 	holder.set("Type the name to confirm: nas-a", "nas-a")
 	holder.submit("Remove nas-a")

@@ -79,7 +79,9 @@ func (d *drill) pasteFirst(from *appliance, lines []string) (result, bool) {
 	return result{}, false
 }
 
-func (h hint) givesUp() bool { return h.is("pool forget") || slices.Contains(h.args, "--lost") }
+func (h hint) givesUp() bool {
+	return h.is("pool forget") || h.is("vault remove") || slices.Contains(h.args, "--lost")
+}
 
 // applianceFor returns the appliance on which to paste a hint, or nil if the hint needs a machine that the owner lacks.
 func (d *drill) applianceFor(h hint) *appliance {

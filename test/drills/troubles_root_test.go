@@ -306,16 +306,7 @@ func (d *drill) replaceVault(p *place) {
 		edit = append(edit, "--to", vault.disk.label)
 	}
 	d.do(d.source, edit...)
-	d.archiveTasks(d.source, p)
 	d.do(d.source, "vault", "remove", p.disk.label)
-}
-
-func (d *drill) archiveTasks(sender *appliance, p *place) {
-	for _, t := range sender.status().Tasks {
-		if p.receives(t) {
-			d.do(sender, "task", "archive", t.Name)
-		}
-	}
 }
 
 func (d *drill) losePlace(p *place) {
@@ -414,11 +405,9 @@ func (d *drill) loseTarget() {
 	d.sync()
 }
 
-// loseRelayEnd also replaces the relay's tasks, which no policy maintains.
 func (d *drill) loseRelayEnd() {
 	lost := d.placesOf(relayEnd)[0]
 	d.replaceHolder(lost, d.target())
-	d.archiveTasks(d.target(), lost)
 	d.sync()
 }
 

@@ -197,7 +197,7 @@ func TestGuide_ProtectAndForgetANewDisk(t *testing.T) {
 	r.Substitute("guest", "usb")
 	r.Follow(placesPage, "A new or visiting disk")
 	r.A.Must("sync", "films")
-	r.A.Refuses(problem.ExitConflict, "Unmount it first", "pool", "forget", "usb", "--yes")
+	r.A.Refuses(problem.ExitConflict, "has your shares", "pool", "forget", "usb", "--yes")
 	useShelf(r.A, "")
 	unmount(r.A, guest)
 	r.A.Must("pool", "forget", "usb", "--dry-run")
@@ -263,9 +263,9 @@ func TestGuide_GiveUpAWipedDisk(t *testing.T) {
 	if err := os.RemoveAll(usb + "/vault"); err != nil {
 		t.Fatal(err)
 	}
-	r.A.Refuses(problem.ExitTransfer, "if it will not return: sudo btrmesh vault remove usb --lost", "sync")
+	r.A.Refuses(problem.ExitTransfer, "if it will not return: sudo btrmesh vault remove usb", "sync")
 	for _, flag := range []string{"--dry-run", "--yes"} {
-		if out := r.A.Must("vault", "remove", "usb", "--lost", flag); !strings.Contains(out, "no other task copies photos") {
+		if out := r.A.Must("vault", "remove", "usb", flag); !strings.Contains(out, "no other task copies photos") {
 			t.Errorf("with %s, the command does not name the share at risk:\n%s", flag, out)
 		}
 	}

@@ -199,7 +199,7 @@ func TestHistory_UnknownReplicaListsAlternatives(t *testing.T) {
 func TestStatus_RemovedTargetDoesNotCountAsCopy(t *testing.T) {
 	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		time.Sleep(10 * time.Second)
-		a.Remove(b)
+		a.RemoveFromMesh(b)
 		time.Sleep(time.Second)
 		a.WantState(task, control.StateRefused, "")
 		now, err := a.Status(a.Ctx(), control.StatusRequest{})

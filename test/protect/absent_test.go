@@ -57,9 +57,9 @@ func runLastResort(m *meshtest.Member, command string, isDry bool) (err error) {
 	dry := control.Dry{DryRun: isDry}
 	switch words[0] + " " + words[1] {
 	case "pool forget":
-		_, err = m.ForgetPool(m.Ctx(), control.ForgetPool{Pool: words[2], Lost: isLost, Dry: dry})
+		_, err = m.ForgetPool(m.Ctx(), control.ForgetPool{Pool: words[2], Dry: dry})
 	case "vault remove":
-		_, err = m.RemoveVault(m.Ctx(), control.RemoveVault{Vault: words[2], Lost: isLost, Dry: dry})
+		_, err = m.RemoveVault(m.Ctx(), control.RemoveVault{Vault: words[2], Dry: dry})
 	case "appliance remove":
 		req := control.RemoveAppliance{Appliance: words[2], Lost: isLost, Forget: slices.Contains(words, "--forget"), Dry: dry}
 		_, err = m.RemoveAppliance(m.Ctx(), req)
@@ -134,7 +134,7 @@ func TestLastResort_WipedVaultDisk(t *testing.T) {
 		a.Write("photos", map[string]string{"note": "second"})
 		a.Cluster.Advance(3 * time.Hour)
 
-		giveUp(a, "disk.overdue", "vault remove usb --lost")
+		giveUp(a, "disk.overdue", "vault remove usb")
 		a.WantSynced()
 		wantNoWarning(a)
 		a.WantShare("photos", control.ShareSafe, 1)
@@ -146,15 +146,15 @@ func TestLastResort_OnlyVaultWarnsOfTheSharesWithoutACopy(t *testing.T) {
 		a.WantSynced()
 		a.Check(os.RemoveAll(v.Dir))
 		hints := a.WantSyncFailure("usb").Error.Hints
-		if !strings.HasSuffix(hints[len(hints)-1], "vault remove usb --lost") {
+		if !strings.HasSuffix(hints[len(hints)-1], "vault remove usb") {
 			t.Errorf("the hints of sync are %q", hints)
 		}
-		would, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb", Lost: true, Dry: control.Dry{DryRun: true}})
+		would, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb", Dry: control.Dry{DryRun: true}})
 		a.Check(err)
 		if g := would.GivenUp; len(g.RemovedPolicies) != 1 || !slices.Equal(g.Uncopied, []string{"photos", "photos/raw"}) {
 			t.Errorf("the preview has %+v", g)
 		}
-		giveUp(a, "pool.gone", "vault remove usb --lost")
+		giveUp(a, "pool.gone", "vault remove usb")
 		a.WantQuiet()
 		if left := a.Overview().Verdict.WithoutTask; len(left) != 2 {
 			t.Errorf("status names %q as shares without a task", left)
@@ -170,10 +170,10 @@ func TestLastResort_RotatingDisk(t *testing.T) {
 		r.Usb2.Unmount(fs.ErrNotExist)
 		r.Advance(90 * time.Minute)
 		if r.Holder == r.A {
-			giveUp(r.A, "disk.overdue", "pool forget usb2 --lost")
+			giveUp(r.A, "disk.overdue", "pool forget usb2")
 		} else {
-			giveUp(r.Holder, "disk.overdue", "pool forget nas-b:usb2 --lost")
-			giveUp(r.Holder, "pool.gone", "pool forget usb2 --lost")
+			giveUp(r.Holder, "disk.overdue", "pool forget nas-b:usb2")
+			giveUp(r.Holder, "pool.gone", "pool forget usb2")
 		}
 		r.A.WantSynced()
 		r.Holder.Restart()
@@ -204,10 +204,10 @@ func TestLastResort_DiskThatMustStay(t *testing.T) {
 				f.Advance(30 * time.Minute)
 
 				hints := a.WantSyncFailure("usb1").Error.Hints
-				if !strings.HasSuffix(hints[len(hints)-1], "pool forget "+place+" --lost") {
+				if !strings.HasSuffix(hints[len(hints)-1], "pool forget "+place) {
 					t.Errorf("the hints of sync are %q", hints)
 				}
-				giveUp(a, a.Overview().Causes[0].Code, "pool forget "+place+" --lost")
+				giveUp(a, a.Overview().Causes[0].Code, "pool forget "+place)
 				a.WantSynced()
 				a.WantQuiet()
 			})
@@ -228,11 +228,11 @@ func TestLastResort_Target(t *testing.T) {
 				if order == "at once" {
 					f.Advance(70 * time.Minute)
 				} else {
-					a.Remove(b)
+					a.RemoveFromMesh(b)
 					time.Sleep(time.Minute)
 					code = "task.peer_removed"
 				}
-				giveUp(a, code, "appliance remove nas-b --lost --forget")
+				giveUp(a, code, "appliance remove nas-b --lost")
 				a.WantSynced()
 				a.WantQuiet()
 				a.WantShare("docs", control.ShareSafe, 1)
@@ -246,7 +246,7 @@ func TestLastResort_OnlyTargetLeavesThePolicyAskingForAnother(t *testing.T) {
 	meshtest.WithQuickStart(t, func(f *meshtest.Cluster, a, b *meshtest.Member) {
 		b.Halt()
 		f.Advance(70 * time.Minute)
-		giveUp(a, "appliance.offline", "appliance remove nas-b --lost --forget")
+		giveUp(a, "appliance.offline", "appliance remove nas-b --lost")
 		a.WantFirstHint("pair invite")
 	})
 }
@@ -295,7 +295,7 @@ func TestLastResort_SharesThatMovedWithTheirDisk(t *testing.T) {
 			}
 		}
 		giveUp(next, "share.deleted", "pool forget tank")
-		giveUp(old, "pool.gone", "vault remove usb --lost")
+		giveUp(old, "pool.gone", "vault remove usb")
 		next.WantSynced()
 		old.WantQuiet()
 		next.WantQuiet()
@@ -318,14 +318,14 @@ func TestLastResort_DiskWithNewerWork(t *testing.T) {
 		a.SwapDisk()
 		swap(r.Usb2, r.Usb1)
 		hints := a.TryRecover(control.RecoveryScope{Adopt: true}).Error.Hints
-		if !strings.HasSuffix(hints[len(hints)-1], "pool forget usb2 --lost") {
+		if !strings.HasSuffix(hints[len(hints)-1], "pool forget usb2") {
 			t.Errorf("the hints of the recovery are %q", hints)
 		}
 		swap(r.Usb1, r.Usb2)
 		a.WantSynced()
 		swap(r.Usb2, r.Usb1)
 
-		giveUp(a, "snapshot.abandoned", "pool forget usb2 --lost")
+		giveUp(a, "snapshot.abandoned", "pool forget usb2")
 		a.MustRecover(control.RecoveryScope{})
 		a.WantSynced()
 		a.WantQuiet()
@@ -333,7 +333,7 @@ func TestLastResort_DiskWithNewerWork(t *testing.T) {
 }
 
 var (
-	forgetButton = regexp.MustCompile(`href="([^"]+)"[^>]*>Forget the`)
+	forgetButton = regexp.MustCompile(`href="([^"]+)"[^>]*>Remove the`)
 	formAction   = regexp.MustCompile(`<form class="dialog[^>]* action="([^"]+)"`)
 )
 
@@ -368,7 +368,7 @@ func TestLastResort_ButtonsEndTheWarnings(t *testing.T) {
 		a.WantSyncFailure("cloud")
 		press("cloud")
 		b.Halt()
-		a.Remove(b)
+		a.RemoveFromMesh(b)
 		time.Sleep(time.Minute)
 		press("nas-b")
 		disk.Unmount(fs.ErrNotExist)

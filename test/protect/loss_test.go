@@ -78,7 +78,7 @@ func TestVaultRemove_NamesTheHistoryThatOnlyItHas(t *testing.T) {
 		a.Check(err)
 		would, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb", Dry: onlyPreview})
 		a.Check(err)
-		wantWords(t, textOf(would.Plan), "photos: only this vault has its 2 snapshots from ")
+		wantWords(t, textOf(would.Plan), "photos: only this place has its 2 snapshots from ")
 	})
 }
 

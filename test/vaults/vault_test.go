@@ -146,8 +146,6 @@ func TestVault_RefusesBadAdditions(t *testing.T) {
 		if _, err := os.Stat(empty); err == nil {
 			a.T.Errorf("a refused request has created %s", empty)
 		}
-		_, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb"})
-		meshtest.WantCode(a.T, err, problem.CodePoolInUse)
 		a.WantShare("photos", "safe", 1)
 	})
 }

@@ -68,7 +68,6 @@ func withProtectedPair(t *testing.T, test func(a *meshtest.Browser)) {
 
 func TestWeb_SettingsSavedUnchangedChangeNothing(t *testing.T) {
 	withProtectedPair(t, func(a *meshtest.Browser) {
-		a.WantText("/places", `href="?do=edit-policy&amp;policy=everything" aria-label="Settings of nas-b"`)
 		for _, flags := range []map[string]string{
 			{},
 			{"every": "1h", "keep-target": "1y", "when-full": "thin", "keep-at-least": "7d"},
@@ -81,8 +80,9 @@ func TestWeb_SettingsSavedUnchangedChangeNothing(t *testing.T) {
 			a.Check(err)
 			before := policyNamed(a.Member, "everything")
 			for path, asked := range map[string][]string{
-				editEverything:                {"shares", "every", "keep-target", "when-full"},
-				"/tasks/photos-nas-b?do=edit": {"every", "keep-target", "when-full"},
+				editEverything: {"shares", "every", "keep-target", "when-full"},
+				linkOn(a, "/places", "Settings of nas-b"): {"every", "keep-target", "when-full"},
+				"/tasks/photos-nas-b?do=edit":             {"every", "keep-target", "when-full"},
 			} {
 				form := a.OpenForm(path)
 				wantOpen(a.T, form, asked...)

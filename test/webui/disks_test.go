@@ -37,7 +37,7 @@ func TestWeb_ForgetAVisitingDisk(t *testing.T) {
 		r.Usb2.Unmount(fs.ErrNotExist)
 		time.Sleep(time.Minute)
 		page := r.A.Browse()
-		page.WantText("/", "Forget the disk")
+		page.WantText("/", "Remove the disk")
 		page.Does("/", "forget-pool", url.Values{"pool": {"usb2"}, "typed": {"usb2"}})
 		r.A.WantSynced()
 	})

@@ -55,7 +55,7 @@ func TestPages(t *testing.T) {
 			"new":     {a, "/tasks/new?share=tank:music&to=nas-b:tank&every=30"},
 			"receive": {b, "/receive"}, "replica": {b, "/receive/photos@nas-a"}, "appliances": {a, "/appliances"},
 			"pools": {b, "/pools"}, "receive-empty": {a, "/receive"}, "unknown": {a, "/tasks/none"},
-			"places": {a, "/places"}, "replace": {a, "/places/nas-b/replace"}, "activity": {a, "/activity"},
+			"places": {a, "/places"}, "place": {a, "/places/nas-b"}, "replace": {a, "/places/nas-b/replace"}, "activity": {a, "/activity"},
 			"edit": {a, "/tasks/photos-nas-b?do=edit"}, "snapshots": {a, "/snapshots?share=tank:photos"},
 		} {
 			wantPage(a.T, name, page.of.Get(page.path).Body.String())
@@ -73,6 +73,7 @@ func wantPage(t *testing.T, name, page string) {
 	t.Helper()
 	_, page, _ = strings.Cut(page, `<main id="main">`) // the frame is the same for all
 	page, _, _ = strings.Cut(page, "</main>")
+	page = regexp.MustCompile(`<input type="hidden" `+loadedPage.String()+`>`).ReplaceAllString(page, "")
 	page = changes.ReplaceAllString(page, "…")
 	golden := filepath.Join("../../mesh/web/testdata", name+".html")
 	if *updatePages {

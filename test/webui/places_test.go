@@ -1,9 +1,7 @@
 package webui
 
 import (
-	"html"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,12 +45,7 @@ func TestWeb_AddDisk(t *testing.T) {
 func TestWeb_ForgetsADiskThatIsNotOverdue(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		browser := r.A.Browse()
-		forget := regexp.MustCompile(`href="([^"]+)" aria-label="Forget the disk (\w+)"`)
-		links := forget.FindAllStringSubmatch(browser.Get("/places").Body.String(), -1)
-		if len(links) != 1 || links[0][2] != "usb2" {
-			t.Fatalf("the page offers to forget %q, want only the absent disk", links)
-		}
-		form := browser.OpenForm(html.UnescapeString(links[0][1]))
+		form := browser.OpenForm(linkOn(browser, "/places", "Remove usb2"))
 		form.Values.Set("typed", "usb2")
 		browser.Submit(form)
 		time.Sleep(time.Minute)

@@ -59,9 +59,6 @@ func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 		a.Check(os.Rename(dir, dir+"2"))
 		a.WantText(a.Does("/vaults/usb", "change-vault", url.Values{"location": {dir + "2"}}), "print the recovery sheet again")
 
-		wantRefused(a, "/vaults/usb", url.Values{"do": {"remove-vault"}, "typed": {"usb"}}, "Edit or remove it first")
-		a.Does("/policies/usb", "remove-policy", url.Values{})
-		time.Sleep(time.Minute) // a vault cannot be removed while it is being checked
 		a.Does("/vaults/usb", "remove-vault", url.Values{"typed": {"usb"}})
 		if left, err := a.Vaults(a.Ctx(), control.None{}); err != nil || len(left) > 0 {
 			a.T.Errorf("vaults after the removal: %v, %v", left, err)

@@ -97,7 +97,7 @@ func TestWeb_DescribesADeadApplianceAndItsVaults(t *testing.T) {
 		a.Halt()
 		a.Cluster.Advance(5 * time.Minute)
 		wantPlain(b, "/", "It is lost…")
-		wantPlain(b, "/places", "1 of 4 places are connected", "It holds 2 shares", "only from nas-a", "Move copies away…", "It is lost…")
+		wantPlain(b, "/places", "1 of 4 places are connected", "It holds 2 shares", "only from nas-a", "Remove…", "It is lost…")
 		if page := b.Get("/places").Body.String(); strings.Contains(page, "no copies") || strings.Contains(page, "Replace…") {
 			b.T.Error(meshtest.Text(b.T, page))
 		}

@@ -12,10 +12,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
-	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/tasks"
-	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -25,103 +22,95 @@ import (
 	"btrmesh/state/task"
 )
 
-// ForgetPool archives the tasks that send from or to a pool whose disk is not mounted. Nothing waits for that disk
-// afterwards. If it returns, the policies take in its shares again. A pool that a policy or a grant names needs isLost.
+// ForgetPool is GiveUp for a btrfs disk. If the disk is not mounted, the tasks that send from it end too. If it returns, the
+// policies take in its shares again.
 //
 // If a local pool has got another disk, it archives only the tasks of the shares that stayed on the former one.
-func (svc *Service) ForgetPool(ctx context.Context, place state.PolicyTarget, isLost, dry bool) (GivenUp, error) {
+func (svc *Service) ForgetPool(ctx context.Context, place state.PolicyTarget, dry bool) (GivenUp, error) {
 	switch {
 	case model.IsVault(place.Pool):
 		return GivenUp{}, problem.Usage("%s is a vault.", place.Pool).Hint("btrmesh vault remove --help")
 	case place.Pool == "":
 		return GivenUp{}, fail.PoolNotFound("this appliance", place.Pool, svc.Pools.Names(ctx))
-	case place.Appliance != svc.Me:
-		return svc.forgetRemotePool(ctx, place, isLost, dry)
 	}
 	r, done, err := svc.begin(ctx)
 	if err != nil {
 		return GivenUp{}, err
 	}
 	defer done()
+	if place.Appliance != svc.Me {
+		return svc.forgetRemotePool(ctx, r, place, dry)
+	}
 	svc.Pools.Decide()
 	view, isListed := svc.Pools.Named(place.Pool)
-	if !view.UUID.IsZero() && view.There.UUID == view.UUID {
-		return svc.forgetFormerDisk(ctx, view, dry)
+	isMounted := !view.UUID.IsZero() && view.There.UUID == view.UUID
+	if isMounted {
+		left, err := svc.leftOnFormerDisk(ctx, view)
+		if err != nil {
+			return GivenUp{}, err
+		}
+		if len(left) > 0 {
+			return svc.forgetFormerDisk(left, dry)
+		}
 	}
-	grants, err := state.Read(svc.Store, (*state.Tx).Grants)
+	lost := leaving{place}
+	sendsFrom := func(t state.Task) bool { return t.PoolName == place.Pool }
+	users := seq.Filter(r.tasks, func(t state.Task) bool { return lost.isTargetOf(t) || (sendsFrom(t) && !isMounted) })
+	g, err := svc.planGivingUp(ctx, r, lost, withoutArchived(users))
 	if err != nil {
-		return GivenUp{}, fmt.Errorf("read grants: %w", err)
+		return GivenUp{}, err
 	}
-	grants = seq.Filter(grants, func(g state.Grant) bool { return g.PoolName == place.Pool })
-	if !isLost {
-		if err := checkUnwanted(r, place, place.Pool, grants); err != nil {
+	isConfigured := slices.ContainsFunc(svc.Pools.Want, func(at pools.Place) bool { return at.Name == place.Pool })
+	switch {
+	case len(users) > 0:
+	case isMounted && slices.ContainsFunc(withoutArchived(r.tasks), sendsFrom):
+		return GivenUp{}, problem.Errorf(problem.CodePoolInUse, "pool %s has your shares, and is mounted at %s.", view.Name, view.Path).
+			Fact("to leave out its shares while it stays, give the policies --exclude %s", shell.Quote(placement.Literal(view.Name)+":*"))
+	case !isListed && !isConfigured && g.IsZero():
+		return GivenUp{}, fail.PoolNotFound("this appliance", place.Pool, svc.Pools.Names(ctx))
+	}
+	g.WasAwaited = g.WasAwaited || (isConfigured && view.IsUnplugged())
+	if dry || g.IsZero() {
+		return g, nil
+	}
+	if isConfigured {
+		if err := svc.storeForgotten(place.Pool); err != nil {
 			return GivenUp{}, err
 		}
 	}
-	users := seq.Filter(r.tasks, func(t state.Task) bool { return t.PoolName == place.Pool || lostPlace(place).isTargetOf(t) })
-	g, err := svc.giveUp(ctx, r, lostPlace(place), withoutArchived(users), dry)
-	if err != nil {
-		return GivenUp{}, err
-	}
-	g.Grants = grants
-	isConfigured := slices.ContainsFunc(svc.Pools.Want, func(at pools.Place) bool { return at.Name == place.Pool })
-	if len(users) == 0 && !isListed && !isConfigured && g.IsZero() {
-		return GivenUp{}, fail.PoolNotFound("this appliance", place.Pool, svc.Pools.Names(ctx))
-	}
-	staysListed := isConfigured && view.IsUnplugged()
-	g.WasAwaited = g.WasAwaited || staysListed
-	if dry {
-		return g, nil
-	}
-	if err := svc.storeForgotten(place.Pool, grants, staysListed); err != nil {
-		return GivenUp{}, err
-	}
-	svc.Pools.Decide()
-	svc.Inventory.Expire()
-	return g, nil
+	defer svc.Inventory.Expire()
+	defer svc.Pools.Decide()
+	return g, svc.giveUp(ctx, r, lost, g)
 }
 
 // forgetRemotePool is ForgetPool for a disk of another member.
-func (svc *Service) forgetRemotePool(ctx context.Context, place state.PolicyTarget, isLost, dry bool) (GivenUp, error) {
-	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
-	if err != nil {
-		return GivenUp{}, err
-	}
-	name := svc.Peers.NameOf(place.Appliance) + ":" + place.Pool
-	if holder, _ := inv.Member(place.Appliance); holder.Online && holder.Covers(place.Pool) {
-		return GivenUp{}, problem.Errorf(problem.CodePoolInUse, "pool %s is mounted. Unmount it first.", name)
-	}
-	r, done, err := svc.begin(ctx)
-	if err != nil {
-		return GivenUp{}, err
-	}
-	defer done()
-	if !isLost {
-		if err := checkUnwanted(r, place, name, nil); err != nil {
-			return GivenUp{}, err
-		}
-	}
-	users := seq.Filter(r.tasks, lostPlace(place).isTargetOf)
-	g, err := svc.giveUp(ctx, r, lostPlace(place), withoutArchived(users), dry)
+func (svc *Service) forgetRemotePool(ctx context.Context, r records, place state.PolicyTarget, dry bool) (GivenUp, error) {
+	holder := svc.Peers.NameOf(place.Appliance)
+	lost := leaving{place}
+	users := seq.Filter(r.tasks, lost.isTargetOf)
+	g, err := svc.planGivingUp(ctx, r, lost, withoutArchived(users))
 	if err != nil {
 		return GivenUp{}, err
 	}
 	if len(users) == 0 && g.IsZero() {
-		return GivenUp{}, problem.Errorf(problem.CodePoolNotFound, "no task or policy sends copies to %s.", name).Hint("btrmesh task list")
+		return GivenUp{}, problem.Errorf(problem.CodePoolNotFound, "no task or policy sends copies to %s:%s.", holder, place.Pool).
+			Hint("btrmesh task list")
 	}
-	return g, nil
+	returns := func(p Placed) bool { return p.Target == place }
+	if slices.ContainsFunc(placed(svc.reconcile(ctx, r.without(lost, g.Archived), true)), returns) {
+		return GivenUp{}, problem.Errorf(problem.CodePoolInUse,
+			"the place is %s itself, which keeps the copies in %s while that pool accepts them.", holder, place.Pool).
+			Hint(shell.Command("on %s: sudo btrmesh pool deny %s %s", holder, place.Pool, svc.Name())).
+			Hint(shell.Command("sudo btrmesh appliance remove %s --dry-run", holder))
+	}
+	if dry {
+		return g, nil
+	}
+	return g, svc.giveUp(ctx, r, lost, g)
 }
 
-// forgetFormerDisk archives the tasks whose shares did not reach the present disk of a pool. It fails if there never were any.
-func (svc *Service) forgetFormerDisk(ctx context.Context, v pools.View, dry bool) (GivenUp, error) {
-	left, err := svc.leftOnFormerDisk(ctx, v)
-	if err != nil {
-		return GivenUp{}, err
-	}
-	if len(left) == 0 {
-		return GivenUp{}, problem.Errorf(problem.CodePoolInUse, "pool %s is mounted at %s. Unmount it first.", v.Name, v.Path).
-			Fact("to leave out its shares while it stays, give the policies --exclude %s", shell.Quote(placement.Literal(v.Name)+":*"))
-	}
+// forgetFormerDisk archives the tasks whose shares did not reach the present disk of a pool.
+func (svc *Service) forgetFormerDisk(left []state.Task, dry bool) (GivenUp, error) {
 	g := GivenUp{Archived: withoutArchived(left)}
 	if err := svc.archiveAll(g.Archived, true); err != nil || dry {
 		return g, err
@@ -157,25 +146,17 @@ func (svc *Service) leftOnFormerDisk(ctx context.Context, v pools.View) ([]state
 	return left, nil
 }
 
-// storeForgotten ends the grants of a local pool, and records that a configured one is not missed.
-func (svc *Service) storeForgotten(pool string, grants []state.Grant, isConfigured bool) error {
+// storeForgotten records that a configured pool is not missed while nothing uses it.
+func (svc *Service) storeForgotten(pool string) error {
 	err := svc.Store.Update(func(tx *state.Tx) error {
-		for _, g := range grants {
-			if err := tx.DeleteGrant(g.Peer, g.Pool); err != nil {
-				return err
-			}
-		}
 		return tx.ChangeAppliance(func(me *state.Appliance) {
-			if isConfigured && !slices.Contains(me.ForgottenPools, pool) {
+			if !slices.Contains(me.ForgottenPools, pool) {
 				me.ForgottenPools = append(me.ForgottenPools, pool)
 			}
 		})
 	})
 	if err != nil {
 		return fmt.Errorf("forget pool %s: %w", pool, err)
-	}
-	for _, g := range grants {
-		event.GrantWithdrawn(svc.GranteeOf(g), pool).Publish(svc.Log)
 	}
 	return nil
 }
@@ -214,22 +195,6 @@ func (svc *Service) archiveAll(all []state.Task, dry bool) error {
 		if _, err := svc.Tasks.Revise([]tasks.Revision{{Task: t, Commands: []lifecycle.Event{lifecycle.Archive}}}, dry); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// checkUnwanted fails if a policy or one of its grants says that a pool is meant to receive copies.
-func checkUnwanted(r records, place state.PolicyTarget, name string, grants []state.Grant) error {
-	lost := step.ForgetPool(name, true).String()
-	for _, p := range r.policies {
-		if slices.Contains(p.Targets, place) {
-			return problem.Errorf(problem.CodePoolInUse, "policy %s sends copies to pool %s. Edit or remove it first.", p.Name, name).
-				Hint(shell.Command("btrmesh policy show %s", p.Name)).Hint(lost)
-		}
-	}
-	if len(grants) > 0 {
-		return problem.Errorf(problem.CodePoolInUse, "other appliances may send copies to pool %s. End that with pool deny first.", name).
-			Hint("btrmesh pool list").Hint(lost)
 	}
 	return nil
 }

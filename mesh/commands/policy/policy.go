@@ -86,6 +86,7 @@ type records struct {
 
 	exceptions   map[string][]Exception // by policy, for the tasks that are added
 	asked        *wish                  // if not nil, the added tasks that it names get its settings
+	swap         *Swap                  // if not nil, the tasks that are added to its new place get the settings of the old ones
 	plannedPools []string               // see Request.PlannedPools
 	remeasure    bool                   // the owner is told whether the shares fit, so their sizes must be current
 

@@ -139,7 +139,7 @@ func (r records) settingsFor(c placement.Change, o *observation) (effective.Sett
 	}
 	share := o.shares[c.Task.Share]
 	added := state.Task{Policy: p.Name, Share: share.Name, PoolName: share.pool.Name, Target: c.Task.Target, TargetPool: c.Task.TargetPool}
-	fresh := effective.New(p.Settings, r.places[added.Place()])
+	fresh := r.swappedSettings(added, effective.New(p.Settings, r.places[added.Place()]))
 	if i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like }); i >= 0 {
 		drained := r.settingsOf(r.tasks[i]).Under(fresh.Policy, fresh.Place)
 		return drained.Choose(task.KeyAway, task.Settings{}), nil // that applied to the drained disk

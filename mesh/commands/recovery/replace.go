@@ -89,6 +89,11 @@ func (svc *Service) replaceSource(ctx context.Context, lost, successor state.Pee
 		return names, nil
 	}
 	for _, r := range replicas {
+		if err := svc.recallGrant(ctx, r, successor.ID); err != nil {
+			return nil, err
+		}
+	}
+	for _, r := range replicas {
 		if err := svc.reassign(ctx, r, successor.ID); err != nil {
 			return nil, err
 		}
@@ -219,6 +224,24 @@ func (svc *Service) reassign(ctx context.Context, r inventory.Replica, successor
 		return err
 	}
 	return svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })
+}
+
+// recallGrant stores the grant under which r was written, if the removal of its source has ended that. passGrant then moves
+// it to the successor.
+func (svc *Service) recallGrant(ctx context.Context, r inventory.Replica, successor certs.ID) error {
+	isGranted, err := state.Read(svc.Store, func(tx *state.Tx) (bool, error) {
+		_, isGranted, err := tx.GrantFor(r.ID.Source, r.ID.Pool)
+		return isGranted, err
+	})
+	if err != nil || isGranted || successor == svc.Me {
+		return err
+	}
+	grant, err := svc.formerGrant(ctx, svc.Pools.Of(r.ID.Pool, r.Pool.Name), r.ID.Source)
+	if err != nil {
+		return err
+	}
+	grant.Pool = r.ID.Pool
+	return svc.Store.Update(func(tx *state.Tx) error { return tx.PutGrant(grant) })
 }
 
 // passGrant gives the successor access to the pool of r, with the limits that its predecessor had.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/loss"
@@ -35,22 +36,49 @@ func (svc *Service) Deleting(ctx context.Context, doomed ...Doomed) (loss.Accoun
 	return s.account(ctx), nil
 }
 
-// LeavingPlace returns the account of giving up a pool or vault of this appliance, with all its copies.
-func (svc *Service) LeavingPlace(ctx context.Context, pool string) (loss.Account, error) {
+// LeavingPlaces returns the account of giving up the copies in some places. A place without a pool is a whole appliance. In
+// the places of other members, only the copies of this appliance count.
+func (svc *Service) LeavingPlaces(ctx context.Context, leaving ...state.PolicyTarget) (loss.Account, error) {
 	s, err := svc.newSurvey(nil)
 	if err != nil {
 		return loss.Account{}, err
 	}
-	report, err := svc.Inventory.Ask(ctx, svc.Me)
-	if err != nil {
-		return loss.Account{}, err
-	}
-	for _, c := range report.Copies {
-		if c.PoolName == pool {
-			s.dropCopy(ctx, c, string(c.ID.Key), nil)
+	for _, place := range leaving {
+		if err := s.dropPlace(ctx, place); err != nil {
+			return loss.Account{}, err
 		}
 	}
 	return s.account(ctx), nil
+}
+
+func (s *survey) dropPlace(ctx context.Context, place state.PolicyTarget) error {
+	isThere := func(holder certs.ID, pool string) bool {
+		return holder == place.Appliance && (place.Pool == "" || pool == place.Pool)
+	}
+	report := s.Inventory.ReportOf(place.Appliance)
+	if place.Appliance == s.Me {
+		var err error
+		if report, err = s.Inventory.Ask(ctx, s.Me); err != nil {
+			return err
+		}
+	}
+	for _, c := range report.Copies {
+		isOurs := place.Appliance == s.Me || c.ID.Source == s.Me
+		if isOurs && isThere(place.Appliance, c.PoolName) {
+			s.dropCopy(ctx, c, string(c.ID.Key), nil)
+		}
+	}
+	for _, t := range s.table.Tasks { // the report of another member may lack a recent copy
+		hasCopy := t.Enabled && !t.Base.IsZero() && t.Target != s.Me && isThere(t.Target, t.TargetPool)
+		if !hasCopy {
+			continue
+		}
+		if at := s.shelfOf(t); at != nil {
+			s.readCopy(ctx, at)
+			at.drop(nil)
+		}
+	}
+	return nil
 }
 
 // LeavingDisk returns the account of giving up the local snapshots of some tasks. former is the disk that has them, or nil

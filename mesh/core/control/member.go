@@ -39,14 +39,14 @@ type HeldRemoval struct {
 }
 
 // RemoveAppliance permanently removes an appliance, which may be this one, from the mesh. Members that it
-// admitted stay unless listed in Also. Any held removal of the appliance is approved.
+// admitted stay unless listed in Also. Any held removal of the appliance is approved. The local tasks that send to it, its
+// part in the local policies and its grants end, even if it has been removed already.
 type RemoveAppliance struct {
 	Appliance string   `json:"-" query:"appliance"`
 	Lost      bool     `json:"lost,omitempty"` // lost or stolen
 	Also      []string `json:"also,omitempty"`
 
-	// Forget also takes it out of the local policies, archives the local tasks that send to it, and ends the local
-	// warnings about its shares. The appliance may have been removed already.
+	// Forget also ends the local warnings about its shares.
 	Forget bool `json:"forget,omitempty"`
 	Dry
 }
@@ -71,7 +71,8 @@ type MemberChange struct {
 	Unchanged   bool     `json:"unchanged,omitempty"`
 	Plan        *Plan    `json:"plan,omitempty"`
 
-	GivenUp *GivenUp `json:"given_up,omitempty"` // only with RemoveAppliance.Forget
+	GivenUp *GivenUp       `json:"given_up,omitempty"`
+	History *HistoryChange `json:"history,omitempty"` // of a removal: the snapshots that stay behind on the appliance
 }
 
 // RemovalPreview describes the effects of removing an appliance.

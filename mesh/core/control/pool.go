@@ -89,10 +89,10 @@ type PoolAdoption struct {
 	Move *DiskMove `json:"move,omitempty"` // only with AdoptPool.Copied
 }
 
-// ForgetPool archives the tasks that wait for a disk that will not return. It deletes no copy.
+// ForgetPool removes a btrfs disk as a place, and ends the wait for one that will not return. It deletes no copy.
 type ForgetPool struct {
 	Pool string `json:"-" query:"pool"` // APPLIANCE:POOL for a disk of another member
-	Lost bool   `json:"lost,omitempty"` // also take it out of the policies, and end its grants
+	Lost bool   `json:"lost,omitempty"` // has no effect
 	Dry
 }
 
@@ -104,8 +104,9 @@ type ForgottenPool struct {
 	Unchanged bool     `json:"unchanged,omitempty"` // it was forgotten already
 	Plan      *Plan    `json:"plan,omitempty"`
 
-	Warning string   `json:"warning,omitempty"` // if the configuration still names the pool
-	GivenUp *GivenUp `json:"given_up,omitempty"`
+	Warning string         `json:"warning,omitempty"` // if the configuration still names the pool
+	GivenUp *GivenUp       `json:"given_up,omitempty"`
+	History *HistoryChange `json:"history,omitempty"` // the snapshots that stay behind on the disk
 }
 
 // GrantChange is the response to AllowPool and DenyPool. Name prefixes are expanded.

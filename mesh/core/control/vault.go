@@ -96,7 +96,7 @@ type VaultChange struct {
 	// TakeoverPending means that the vault cannot be written. It names PreviousOwner as its writer until it can.
 	TakeoverPending bool `json:"takeover_pending,omitempty"`
 
-	GivenUp *GivenUp `json:"given_up,omitempty"` // only with RemoveVault.Lost
+	GivenUp *GivenUp `json:"given_up,omitempty"` // of a removal
 
 	Warnings []string `json:"warnings,omitempty"`
 	Plan     *Plan    `json:"plan,omitempty"`
@@ -149,10 +149,10 @@ type UnlockVault struct {
 	Dry
 }
 
-// RemoveVault makes the appliance forget a vault and its key. The repository stays.
+// RemoveVault makes the appliance forget a vault and its key, and ends its tasks and its part in policies. The repository stays.
 type RemoveVault struct {
 	Vault string `json:"-" query:"vault"`
-	Lost  bool   `json:"lost,omitempty"` // also take it out of the policies, and archive its tasks
+	Lost  bool   `json:"lost,omitempty"` // has no effect
 	Dry
 }
 

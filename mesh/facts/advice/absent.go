@@ -16,7 +16,6 @@ import (
 type MissingPool struct {
 	Name      string
 	HasShares bool // tasks send from it
-	IsTarget  bool // a task, a policy or a grant sends copies to it
 	IsByLabel bool // a new disk needs its name as a label, because no mount point is configured
 
 	NewDisk   string // describes the disk that can take its place, such as "the disk at /mnt"; empty if there is none
@@ -26,7 +25,7 @@ type MissingPool struct {
 // ForMissingPool returns the hints that suit the disk that is there instead. mount are those for mounting the missing one.
 func ForMissingPool(p MissingPool, mount []string) []string {
 	replace := step.Adopt(p.Name)
-	forget := step.ForgetPool(p.Name, p.IsTarget || !p.HasShares)
+	forget := step.ForgetPool(p.Name)
 	if p.HasShares {
 		replace = step.Recover()
 		forget = forget.GivingUpShares()
@@ -43,6 +42,8 @@ func ForMissingPool(p MissingPool, mount []string) []string {
 	case p.IsByLabel:
 		intro := shell.Command("to use a replacement disk, mount it with the label %s, then", p.Name)
 		return step.Append(mount, replace.Intro(intro), forget)
+	case p.HasShares:
+		return step.Append(mount, replace.Intro("if the disk has died, mount a new btrfs disk in its place, then"), forget)
 	default:
 		return step.Append(mount, forget)
 	}
@@ -53,7 +54,7 @@ func GiveUp(pool string) step.Step {
 	if vault, isVault := model.VaultOf(pool); isVault {
 		return step.ForgetVault(vault)
 	}
-	return step.ForgetPool(pool, true)
+	return step.ForgetPool(pool)
 }
 
 // ForAbsentPlace returns the step with which source gives up a disk or vault. It returns nil unless a member that is
@@ -68,7 +69,7 @@ func (a Adviser) ForAbsentPlace(inv *inventory.Inventory, source certs.ID, place
 	case place.Appliance == source:
 		return []step.Step{a.on(source, GiveUp(place.Pool))}
 	default:
-		return []step.Step{a.on(source, step.ForgetPool(a.NameOf(place.Appliance)+":"+place.Pool, true))}
+		return []step.Step{a.on(source, step.ForgetPool(a.NameOf(place.Appliance)+":"+place.Pool))}
 	}
 }
 
@@ -92,7 +93,7 @@ func (a Adviser) ForAbsentTarget(inv *inventory.Inventory, t inventory.Task) []s
 	if t.Target.IsZero() || awaitsChosenPlace(inv, t) {
 		return nil
 	}
-	return a.forRemoved(inv, source, t.Target)
+	return a.forRemoved(source, t.Target)
 }
 
 // awaitsChosenPlace reports whether t is the only task of a share whose policy chooses its places. Such a task takes
@@ -126,7 +127,7 @@ func (a Adviser) ForAbsentPlaces(inv *inventory.Inventory, p health.Protection) 
 	for _, place := range namedPlaces(inv, source, p.Goal.Policy) {
 		sendsThere := func(t inventory.Task) bool { return t.Target == place.Appliance && t.TargetPool == place.Pool }
 		if _, isMember := inv.Member(place.Appliance); !isMember {
-			steps = append(steps, a.forRemoved(inv, source, place.Appliance)...)
+			steps = append(steps, a.forRemoved(source, place.Appliance)...)
 		} else if !slices.ContainsFunc(p.Tasks, sendsThere) {
 			steps = append(steps, a.ForAbsentPlace(inv, source, place)...)
 		}
@@ -134,28 +135,21 @@ func (a Adviser) ForAbsentPlaces(inv *inventory.Inventory, p health.Protection) 
 	return steps
 }
 
-// forRemoved returns the step with which one appliance forgets a former member. It returns nil for a stranger.
-func (a Adviser) forRemoved(inv *inventory.Inventory, on, removed certs.ID) []step.Step {
-	name := a.NameOf(removed)
-	if name == removed.Short() {
+// forRemoved returns the step with which one appliance stops sending to a former member. It returns nil for a stranger.
+func (a Adviser) forRemoved(on, removed certs.ID) []step.Step {
+	if a.NameOf(removed) == removed.Short() {
 		return nil
 	}
-	forget := step.ForgetAppliance(name)
-	if hasShares(inv, removed) {
-		forget = forget.GivingUpShares()
+	return []step.Step{a.on(on, a.ForOffline(removed))}
+}
+
+// forOrphans returns the step that gives up the shares of a former member. It returns nil for a stranger.
+func (a Adviser) forOrphans(removed certs.ID) []step.Step {
+	if a.NameOf(removed) == removed.Short() {
+		return nil
 	}
-	return []step.Step{a.on(on, forget)}
+	return []step.Step{step.ForgetAppliance(a.NameOf(removed)).GivingUpShares()}
 }
 
 // ForOffline returns the step that gives up a member that is offline. It does not give up any shares.
-func (a Adviser) ForOffline(inv *inventory.Inventory, id certs.ID) step.Step {
-	if hasShares(inv, id) {
-		return step.RemoveAppliance(a.NameOf(id))
-	}
-	return step.ForgetAppliance(a.NameOf(id))
-}
-
-// hasShares reports whether the mesh has a copy from an appliance.
-func hasShares(inv *inventory.Inventory, source certs.ID) bool {
-	return slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool { return c.ID.Source == source })
-}
+func (a Adviser) ForOffline(id certs.ID) step.Step { return step.RemoveAppliance(a.NameOf(id)) }

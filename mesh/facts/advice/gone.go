@@ -90,7 +90,7 @@ func (a Adviser) IsLostWithDisk(p health.Protection) bool {
 func (a Adviser) ForLostDisk(p health.Protection) []step.Step {
 	t := p.MainTask()
 	recovery := a.on(p.Share.Appliance, step.Recover())
-	forget := a.on(p.Share.Appliance, step.ForgetPool(t.PoolName, false)).Remark("archives the tasks of its former disk; the copies stay")
+	forget := a.on(p.Share.Appliance, step.ForgetPool(t.PoolName)).Remark("archives the tasks of its former disk; the copies stay")
 	switch {
 	case a.MovedTo(p) != "":
 		return []step.Step{forget}

@@ -53,7 +53,7 @@ func (a Adviser) forOrphan(p health.Protection) []step.Step {
 		accept := step.Command("sudo btrmesh notice dismiss " + CodeUnknownOwner + " " + name).Remark("if it only shares this disk")
 		return []step.Step{invite, step.RecoverFrom(a.PathOf(best)).Remark("if it is lost"), failover, accept}
 	}
-	forget := a.forRemoved(tree.Inventory, a.Me, source)
+	forget := a.forOrphans(source)
 	if successor, hasJoined := a.namesakeOf(tree, source); hasJoined {
 		replace := a.on(holder, step.Replace(name, a.NameOf(successor)))
 		return append([]step.Step{replace, a.on(successor, step.Recover()), failover}, forget...)

@@ -10,8 +10,6 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
@@ -43,9 +41,7 @@ func (svc *Service) Add(ctx context.Context, req vaultpool.Request) (Added, erro
 	}
 	req.CheckName = svc.checkName
 	req.CheckNew = svc.checkNewLocation
-	req.IsInUse = func(name string) bool {
-		return svc.Store.View(func(tx *state.Tx) error { return svc.checkUnused(tx, name) }) != nil
-	}
+	req.IsInUse = svc.isInUse
 	added, err := svc.Vaults.Add(ctx, req)
 	if err != nil {
 		return Added{}, err
@@ -129,15 +125,17 @@ func (svc *Service) SetLimit(v *vaultpool.Vault, limit bandwidth.Limit, dry bool
 	return nil
 }
 
-// Remove makes this appliance forget a vault and its key. Nothing may be meant to write to it any more.
-func (svc *Service) Remove(ctx context.Context, name string, dry bool) error {
-	if err := svc.Store.View(func(tx *state.Tx) error { return svc.checkUnused(tx, name) }); err != nil || dry {
-		return err
-	}
+// Remove makes this appliance forget a vault and its key. The caller has ended the tasks that write to it.
+func (svc *Service) Remove(ctx context.Context, name string) error {
 	if err := svc.Vaults.Remove(ctx, name); err != nil {
 		return err
 	}
 	event.VaultRemoved(name).Publish(svc.Log)
+	return svc.Forget(ctx, name)
+}
+
+// Forget deletes what the database still has of a vault that this appliance no longer knows.
+func (svc *Service) Forget(ctx context.Context, name string) error {
 	if err := svc.forgetReplicas(name); err != nil {
 		return err
 	}
@@ -168,33 +166,15 @@ func (svc *Service) forgetReplicas(name string) error {
 	return nil
 }
 
-// checkUnused fails if a policy or a task that is not archived has a vault as its target.
-func (svc *Service) checkUnused(tx *state.Tx, name string) error {
+// isInUse reports whether a policy or a task that is not archived has a vault as its target, or may have.
+func (svc *Service) isInUse(name string) bool {
 	place := state.PolicyTarget{Appliance: svc.Me, Pool: model.VaultPool(name)}
-	policies, err := tx.Policies()
-	if err != nil {
-		return fmt.Errorf("read policies: %w", err)
+	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
+	if err != nil || slices.ContainsFunc(policies, func(p state.Policy) bool { return slices.Contains(p.Targets, place) }) {
+		return true
 	}
-	for _, p := range policies {
-		if slices.Contains(p.Targets, place) {
-			return problem.Errorf(problem.CodePoolInUse, "policy %s sends copies to vault %s. Edit or remove it first.", p.Name, name).
-				Hint(shell.Command("btrmesh policy show %s", p.Name)).Hint(step.ForgetVault(name).String())
-		}
-	}
-	tasks, err := tx.Tasks()
-	if err != nil {
-		return fmt.Errorf("read tasks: %w", err)
-	}
-	refusal := problem.Errorf(problem.CodePoolInUse, "tasks still have vault %s as their target. Archive them first.", name)
-	for _, t := range tasks {
-		const maxHints = 5
-		isUser := t.Target == place.Appliance && t.TargetPool == place.Pool && t.Phase != task.Archived
-		if isUser && len(refusal.Hints) < maxHints {
-			refusal = refusal.Hint(shell.Command("sudo btrmesh task archive %s", t.Name))
-		}
-	}
-	if len(refusal.Hints) > 0 {
-		return refusal.Hint(step.ForgetVault(name).String())
-	}
-	return nil
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	return err != nil || slices.ContainsFunc(tasks, func(t state.Task) bool {
+		return t.Target == place.Appliance && t.TargetPool == place.Pool && t.Phase != task.Archived
+	})
 }

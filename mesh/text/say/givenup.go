@@ -29,6 +29,12 @@ func GivingUp(g *control.GivenUp) (facts []control.Fact) {
 	add("policies", "%s: only the other places remain", g.EditedPolicies)
 	add("policies", "%s: removed, because no other place remains", g.RemovedPolicies)
 	add("access", "ends for %s", g.Denied)
+	var placed []string
+	for _, p := range g.Placed {
+		placed = append(placed, p.Share+" → "+p.Target)
+	}
+	add("instead", "%s", placed)
+	add("others", "copies from %s go there too; remove the place there as well", g.OtherSources)
 	add("at risk", "no other task copies %s", g.Uncopied)
 	return facts
 }

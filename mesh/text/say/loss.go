@@ -21,9 +21,9 @@ func (s Style) DeletedHistory(h *control.HistoryChange) []control.Fact {
 	return append(s.LostHistory(h), s.unreadPlaces(h, "what it holds is unknown")...)
 }
 
-// VaultHistory names the periods that only a vault has.
-func (s Style) VaultHistory(h *control.HistoryChange) []control.Fact {
-	return append(s.lostPeriods(h, "warning", "only this vault has"), s.unreadPlaces(h, "it may have snapshots that no other place has")...)
+// PlaceHistory names the periods that only a place has, which is being removed.
+func (s Style) PlaceHistory(h *control.HistoryChange) []control.Fact {
+	return append(s.lostPeriods(h, "warning", "only this place has"), s.unreadPlaces(h, "it may have snapshots that no other place has")...)
 }
 
 // formerDiskHistory names the periods that stay behind on the former disk of a pool.

@@ -27,18 +27,8 @@ func (svc *Service) MissingPoolHints(v, instead pools.View) []string {
 	if err != nil {
 		svc.Log.Error("tasks and grants not read", "err", err)
 	}
-	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
-	if err != nil {
-		svc.Log.Error("policies not read", "err", err)
-	}
-	namesPool := func(p state.Policy) bool {
-		return slices.Contains(p.Targets, state.PolicyTarget{Appliance: svc.Me, Pool: v.Name})
-	}
 	names := u.SharesIn(v.Name)
-	missing := advice.MissingPool{
-		Name: v.Name, HasShares: len(names) > 0, IsByLabel: len(svc.Pools.Want) == 0,
-		IsTarget: u.SendsTo(svc.Me, v.Name) || slices.ContainsFunc(policies, namesPool),
-	}
+	missing := advice.MissingPool{Name: v.Name, HasShares: len(names) > 0, IsByLabel: len(svc.Pools.Want) == 0}
 	if instead.Path == "" {
 		return advice.ForMissingPool(missing, v.Hints)
 	}
@@ -98,7 +88,7 @@ func (svc *Service) offerRemovals(list []control.Condition, inv *inventory.Inven
 		id, err := certs.ParseID(a.ID)
 		i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == codeOffline && c.Subject == a.Name })
 		if err == nil && i >= 0 && now.Sub(a.LastSeenAt) >= minReinstallTime {
-			list[i].Hints = step.Append(list[i].Hints, svc.View.Adviser.ForOffline(inv, id))
+			list[i].Hints = step.Append(list[i].Hints, svc.View.Adviser.ForOffline(id))
 		}
 	}
 }
@@ -106,7 +96,7 @@ func (svc *Service) offerRemovals(list []control.Condition, inv *inventory.Inven
 // forAwayPlace returns the step that gives up the place of a task that allows it to be away.
 func (svc *Service) forAwayPlace(inv *inventory.Inventory, t inventory.Task) []step.Step {
 	if inv.IsAsleep(t) {
-		return []step.Step{svc.View.Adviser.ForOffline(inv, t.Target)}
+		return []step.Step{svc.View.Adviser.ForOffline(t.Target)}
 	}
 	return svc.View.Adviser.ForAbsentTarget(inv, t)
 }

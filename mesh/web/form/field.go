@@ -88,7 +88,7 @@ func (f *Field) Shown() string {
 // fill takes the field's value from a request, if it has one.
 func (f *Field) fill(values url.Values) {
 	if values.Has(f.Name) {
-		given := strings.ReplaceAll(values.Get(f.Name), "\r\n", "\n")
+		given := unixLines(values.Get(f.Name))
 		f.Value, f.Edited = given, given != f.Value
 	} else if f.Value == "" && len(f.Options) > 0 {
 		f.Value = f.Options[0].Value

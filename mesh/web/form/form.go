@@ -27,6 +27,8 @@ type Form struct {
 	Fields []*Field
 	Button string
 	Danger bool
+	// Edits means that the fields show stored values rather than proposals. See State.KeepUntouched.
+	Edits bool
 
 	Branches []Branch // take the place of Fields and Button
 
@@ -45,6 +47,18 @@ type Form struct {
 }
 
 const PreviewedParam = "previewed"
+
+// PageParam identifies the loaded page that a request was posted from.
+const PageParam = "loaded-page"
+
+// WithoutBookkeeping returns a copy of values without the parameters that belong to one showing of a form.
+func WithoutBookkeeping(values url.Values) url.Values {
+	values = maps.Clone(values)
+	for _, name := range []string{"preview", "confirmed", PreviewedParam, ShownParam, PageParam} {
+		values.Del(name)
+	}
+	return values
+}
 
 // Outcome is the result of an action.
 type Outcome struct {
@@ -75,6 +89,7 @@ type State struct {
 	*Form
 	Action   string // URL to post to
 	Back     string
+	Stored   string         // the value of ShownParam
 	Error    *problem.Error // belongs to no field
 	Warnings []string       // await confirmation
 	Preview  []control.Fact
@@ -230,10 +245,7 @@ func samePath(r *http.Request, query url.Values) string {
 // ActionURL returns the URL that a form posts to. It keeps the parameters that select the action
 // and its subject.
 func ActionURL(r *http.Request, f *Form) string {
-	query := maps.Clone(r.Form)
-	query.Del("preview")
-	query.Del("confirmed")
-	query.Del(PreviewedParam)
+	query := WithoutBookkeeping(r.Form)
 	for _, one := range f.Fields {
 		if !one.Advanced || f.Explain == nil || one.Kind == checkboxField { // otherwise a link has chosen it
 			query.Del(one.Name)

@@ -11,6 +11,10 @@ import (
 type fieldGroup interface {
 	// Join returns the text for the inputs, which are keyed by their suffix.
 	Join(inputs url.Values) string
+	// isSame reports whether two texts give the same inputs.
+	isSame(a, b string) bool
+	// forget drops the inputs that Join was given.
+	forget()
 }
 
 // JoinGroups replaces the inputs of each group in values with the text of its field.

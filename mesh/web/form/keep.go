@@ -56,6 +56,10 @@ func (g *KeepGroup) Join(inputs url.Values) string {
 	return input.KeepText(strings.Join(rules, ","))
 }
 
+func (*KeepGroup) isSame(a, b string) bool { return a == b }
+
+func (g *KeepGroup) forget() { *g = KeepGroup{} }
+
 // parseKeepCount takes a blank input for 0.
 func parseKeepCount(text string) (count int, isValid bool) {
 	text = parse.Normalize(text)

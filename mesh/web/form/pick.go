@@ -19,6 +19,7 @@ type PickGroup struct {
 
 	Offered    []Option
 	Current    []string
+	IsOrdered  bool // the order of the typed names has a meaning
 	wantsSome  bool // the request chose Some
 	ParseNames func(what, text string) ([]string, error)
 }
@@ -54,6 +55,15 @@ func (g *PickGroup) Join(inputs url.Values) string {
 	slices.SortStableFunc(names, func(a, b string) int { return position(a) - position(b) })
 	return strings.Join(slices.Compact(names), "\n")
 }
+
+func (g *PickGroup) isSame(a, b string) bool {
+	if g.IsOrdered {
+		return slices.Equal(g.split(a), g.split(b))
+	}
+	return slices.Equal(slices.Sorted(slices.Values(g.split(a))), slices.Sorted(slices.Values(g.split(b))))
+}
+
+func (g *PickGroup) forget() { g.wantsSome = false }
 
 func (g *PickGroup) split(text string) []string {
 	names, _ := g.ParseNames("", text) // the parsers of lists accept all text

@@ -72,6 +72,15 @@ func (g *PresetGroup) Join(inputs url.Values) string {
 	return inputs.Get("other")
 }
 
+func (g *PresetGroup) isSame(a, b string) bool { return g.normalise(a) == g.normalise(b) }
+
+func (g *PresetGroup) forget() {
+	g.Chosen = ""
+	if g.Counts != nil {
+		g.Counts.forget()
+	}
+}
+
 // Options returns the list for the text of a field.
 func (g *PresetGroup) Options(text string) []pickedOption {
 	chosen := g.Chosen

@@ -48,10 +48,13 @@ func Of(hint string) Remedy {
 	if !found {
 		return r
 	}
-	if comment == step.NewVaultComment {
+	switch comment {
+	case step.NewVaultComment:
 		to = newVault
+	case step.UsedVaultComment:
+		to = usedVault
 	}
-	if to.label == Routine { // the label says the same
+	if to.label == Routine || to == usedVault { // the label says the same
 		comment = ""
 	}
 	r.Label = to.label

@@ -45,6 +45,9 @@ const byLocation = "&ask=location"
 // newVault is the route of step.AddNewVault.
 var newVault = route{"vault add", "Add a new vault…", "/places?do=add-vault&name={1}&location={2}" + byLocation}
 
+// usedVault is the route of step.UseVaultAgain.
+var usedVault = route{"vault add", "Use it again…", "/places?do=reuse-vault&location={2}"}
+
 // routes is searched in order.
 var routes = []route{
 	{"status", Overview, "/"},
@@ -117,7 +120,8 @@ var routes = []route{
 	{"pool allow", "Change the access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
 	{"pool adopt --copied", "Continue the copied shares…", "/?do=adopt&pool={1}&copied=yes"},
 	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
-	{"pool forget", "Forget the disk…", "/?do=forget-pool&pool={1}&lost={lost}"},
+	{"pool deny", "End the access…", "/pools?do=deny&pool={1}&appliance={2}"},
+	{"pool forget", "Remove the disk…", "/?do=forget-pool&pool={1}"},
 	{"pool list", "See the places", "/places"},
 
 	{"vault add --help", "Add a place…", "/places?do=add-place"},
@@ -133,8 +137,7 @@ var routes = []route{
 	{"vault prune --cancel", "Stop the prune…", "/vaults/{1}?do=stop-vault"},
 	{"vault prune", "Prune the vault…", "/vaults/{1}?do=prune-vault&dry-run={dry-run}"},
 	{"vault rekey", "Replace the key…", "/vaults/{1}?do=rekey-vault"},
-	{"vault remove --lost", "Forget the vault…", "/?do=remove-vault&vault={1}&lost=yes"},
-	{"vault remove", "Remove the vault…", "/vaults/{1}?do=remove-vault"},
+	{"vault remove", "Remove the vault…", "/?do=remove-vault&vault={1}"},
 	{"vault sheet", "Show the recovery sheet", "/vaults/{1}/sheet"},
 	{"vault unlock", "Unlock the vault…", "/vaults/{1}?do=unlock-vault"},
 

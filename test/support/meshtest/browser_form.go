@@ -47,7 +47,7 @@ func (f *Form) read(n *html.Node, isFolded bool) {
 			f.Values.Add(name, value)
 		}
 		field, _, _ := strings.Cut(name, ".")
-		if !isFolded && !slices.Contains(f.Open, field) {
+		if kind, _ := attribute(n, "type"); kind != "hidden" && !isFolded && !slices.Contains(f.Open, field) {
 			f.Open = append(f.Open, field)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
+	"btrmesh/state"
 )
 
 // WithMesh runs test on a fully connected mesh of n nodes. The admissions form a binary tree: the first
@@ -126,6 +127,13 @@ func (f *Cluster) WantSameRecords(timeout time.Duration, list ...*Member) {
 func (m *Member) Remove(other *Member) {
 	m.T.Helper()
 	m.RemoveAs(control.RemoveAppliance{Appliance: other.ID()})
+}
+
+// RemoveFromMesh ends only the membership of other, as an interrupted removal or that by a third member does.
+func (m *Member) RemoveFromMesh(other *Member) {
+	m.T.Helper()
+	_, err := m.Daemon.Services.Roster.Remove(state.Peer{ID: other.Identity.ID(), Name: other.Name}, nil, false, false)
+	m.Check(err)
 }
 
 func (m *Member) RemoveAs(req control.RemoveAppliance) control.MemberChange {

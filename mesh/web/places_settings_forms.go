@@ -1,0 +1,70 @@
+package web
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/internal/problem"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/mesh/web/form"
+	"btrmesh/state/task"
+)
+
+func errUnusedPlace(p storagePlace) error {
+	return problem.Usage("nothing is copied to %s yet.", p.Name)
+}
+
+// usualSettings returns the settings that most copies in a place have, and whether some have others. p must have tasks.
+func (p storagePlace) usualSettings() (usual task.Settings, isMixed bool) {
+	count := map[task.Settings]int{}
+	for _, t := range p.Tasks {
+		count[t.TaskSettings]++
+		if count[t.TaskSettings] > count[usual] {
+			usual = t.TaskSettings
+		}
+	}
+	return usual, len(count) > 1
+}
+
+// editPlace changes settings of all copies in a place.
+func (s *Server) editPlace(_ context.Context, p storagePlace) (*form.Form, error) {
+	if len(p.Tasks) == 0 {
+		return nil, errUnusedPlace(p)
+	}
+	usual, isMixed := p.usualSettings()
+	settings := editSettings(usual, false)
+	if p.IsVault() {
+		settings.offerIgnore().Decision = "Leave files out"
+	}
+	intro := "A setting that you change applies to all copies in " + p.Name + ", and to no other place."
+	if isMixed {
+		intro += " Some shares have other settings than those shown."
+	}
+	edit := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
+		if settings.patch == (task.Patch{}) { // a request without a setting would add copies
+			return control.Protected{}, nil
+		}
+		return s.API.Protect(ctx, control.Protect{SetPolicy: control.SetPolicy{To: p.targets(), Set: settings.patch, Dry: dry}})
+	}
+	l := s.locale()
+	return &form.Form{
+		Title: "Settings of " + p.Name, Button: "Save", Edits: true, Intro: []string{intro}, Fields: settings.choices(l),
+		DryRun: func(ctx context.Context) ([]control.Fact, error) {
+			change, err := edit(ctx, dryRun)
+			return slices.Concat(s.describeCopyEdits(change), say.IgnoredFiles(change.Ignored, l.Amount), say.Warnings(change.Caveats)), err
+		},
+		Warn: func(ctx context.Context) ([]string, error) {
+			change, err := edit(ctx, dryRun)
+			return l.pruningWarnings(change.History.Pruning()), err
+		},
+		Submit: func(ctx context.Context) (form.Outcome, error) {
+			change, err := edit(ctx, control.Dry{})
+			facts := l.changeFacts(change.History)
+			if len(facts) == 0 {
+				return form.Done("Nothing changed."), err
+			}
+			return form.Outcome{Notice: "Saved the settings of " + p.Name, Details: factLines(facts)}, err
+		},
+	}, nil
+}
