@@ -113,7 +113,11 @@ func (svc *Service) choose(ctx context.Context, r records, w wish) (Request, err
 	if w.isForAll() && w.Exclude == nil && w.Name == "" {
 		w.rotation = w.chooseRotation(seq.Filter(r.policies, svc.RotatesLocalDisks))
 	}
-	return w.choose()
+	req, err := w.choose()
+	if err != nil {
+		return Request{}, err
+	}
+	return w.keepingExclusions(req), nil
 }
 
 // RotatesLocalDisks reports whether p is enabled and sends to a disk of this appliance that may be away.

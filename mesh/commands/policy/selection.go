@@ -131,7 +131,7 @@ func (w wish) poolsToCover(present []state.ProtectedPool) []state.ProtectedPool 
 	if w.hasSetting() || w.Exclude != nil {
 		return nil
 	}
-	namesNothing := w.isForAll() && len(w.Targets) == 0
+	namesNothing := w.isForAll() && len(w.Targets) == 0 && w.Copies == 0
 	return seq.Filter(present, func(pool state.ProtectedPool) bool {
 		return namesNothing || spelling.Contains(cleanPatterns(w.Shares), placement.WholePool(pool.Name))
 	})
