@@ -165,6 +165,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		API: n.api, Certificate: certificate, Zone: cfg.Zone, Log: cfg.Log, Settings: cfg.Web, TestAlerts: n.testAlerts,
 		Announce: n.peers.SetWebURL,
 	})
+	n.api.MoreOptions = n.web.Options()
 	control.Handle(n.control, control.RouteWebLink, n.web.Link)
 	control.Handle(n.control, control.RouteWebSetup, n.web.SetUp)
 	control.Handle(n.control, control.RouteWebPassword, n.web.SetPassword)

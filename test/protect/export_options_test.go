@@ -19,6 +19,7 @@ func TestExport_CoversEverySettingThatIsNoSecret(t *testing.T) {
 		const changed = `[[local]]
 site = 'office'
 gateway-limit = '2M'
+web-hosts = ['nas.example.org']
 
 [[appliance]]
 name = 'nas-b'
@@ -38,7 +39,7 @@ report = 'weekly'
 name = 'tank:photos'
 guard = '20%'
 `
-		a.WantApplied(control.Apply{TOML: changed}, 8)
+		a.WantApplied(control.Apply{TOML: changed}, 9)
 		exported := a.MustExport()
 		for line := range strings.Lines(changed) {
 			if !strings.Contains(exported, line) {
@@ -49,7 +50,7 @@ guard = '20%'
 			t.Errorf("the export has a secret:\n%s", exported)
 		}
 		a.WantApplied(control.Apply{TOML: exported}, 0)
-		a.WantApplied(control.Apply{TOML: plain + "[[share]]\nname = 'tank:photos'\nguard = 'default'\n"}, 8)
+		a.WantApplied(control.Apply{TOML: plain + "[[share]]\nname = 'tank:photos'\nguard = 'default'\n"}, 9)
 		if got := a.MustExport(); got != plain {
 			t.Errorf("got:\n%s\nwant:\n%s", got, plain)
 		}
