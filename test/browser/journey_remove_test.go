@@ -70,7 +70,7 @@ func TestJourney_RemoveEveryKindOfPlace(t *testing.T) {
 	owner.submit("Protect")
 	a.run(t, "protect", "--to", "nas-a:shelf", "--yes")
 	a.run(t, "sync")
-	for _, task := range []string{"documents-usb", "documents-shelf"} {
+	for _, task := range []string{"documents-usb", "documents-nas-a"} {
 		if runs := a.run(t, "task", "history", task, "--json"); strings.Count(runs, `"full"`) != 1 || !strings.Contains(runs, `"incremental"`) {
 			t.Errorf("%s did not continue its history: %s", task, runs)
 		}
