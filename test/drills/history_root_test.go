@@ -28,6 +28,7 @@ func (d *drill) reinstallTarget() {
 	p.host.start()
 	d.do(p.host, "pool", "adopt", "tank")
 	d.pair(d.live, p.host, "--receive-into", "tank")
+	d.useNewTarget(d.live)
 	for range 3 {
 		d.work()
 		d.sync()

@@ -398,11 +398,19 @@ func (d *drill) recoverVaults() {
 // loseTarget removes the target from the mesh, and sets up a new one in the same way.
 func (d *drill) loseTarget() {
 	d.replaceHolder(d.placesOf(targetPool)[0], d.source)
+	d.useNewTarget(d.source)
 	d.recoverBystander()
 	for _, end := range d.placesOf(relayEnd) {
 		d.do(end.host, "pool", "allow", "tank", d.target().name)
 	}
 	d.sync()
+}
+
+// useNewTarget repeats the quick start if the policy has gone with the old target, as it does when a vault has all shares.
+func (d *drill) useNewTarget(source *appliance) {
+	if !strings.Contains(source.mustRun("policy", "list").stdout, "everything") {
+		d.do(source, "protect", "--to", d.target().name)
+	}
 }
 
 func (d *drill) loseRelayEnd() {
