@@ -90,7 +90,9 @@ func TestDoubleClick_ActsOnceAndShowsTheResultTwice(t *testing.T) {
 		f := page.OpenForm("/tasks/docs-nas-b?do=rename")
 		f.Values.Set("name", "letters")
 		for range 2 {
-			page.WantText(page.Post(f.Action, f.Values).Header().Get("Location"), "Renamed docs-nas-b to letters")
+			if result := page.Submit(f); !strings.Contains(result, "Renamed docs-nas-b to letters") {
+				t.Errorf("the page says: %s", result)
+			}
 		}
 	})
 }
