@@ -22,6 +22,7 @@ func TestPolicy_KeepsTwoCopiesOfATree(t *testing.T) {
 	a, b, c, d := l.Nodes[0], l.Nodes[1], l.Nodes[2], l.Nodes[3]
 	for _, holder := range l.Nodes[1:] {
 		holder.Must("pool", "allow", "tank", "nas-a")
+		a.Must("appliance", "trust", holder.Name)
 	}
 	b.Must("appliance", "site", "north")
 	c.Must("appliance", "site", "south")

@@ -1,6 +1,7 @@
 package protect
 
 import (
+	"errors"
 	"io/fs"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/state"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
@@ -176,6 +178,43 @@ func TestProtect_TakesNamesInBothUnicodeForms(t *testing.T) {
 		a.RollBack("Vid\u00e9os", "latest")
 		a.MustProtect(control.SetPolicy{}, "Vertr\u00e4ge")
 		b.WantReplicas("Vertra\u0308ge Vide\u0301os")
+	})
+}
+
+func TestEarlierPolicy_KeepsAPoolThatIsUnpluggedAtTheUpgrade(t *testing.T) {
+	withUnprotected(t, "photos", func(a, b *meshtest.Member) {
+		a.AutoPools = true
+		second := a.AddDisks()[0]
+		a.Check(second.Fake.CreateShare("films"))
+		a.MustProtect(control.SetPolicy{})
+		a.Halt()
+		a.Update(func(tx *state.Tx) error {
+			p, _, err := tx.Policy("everything")
+			p.Scope = state.PolicyScope{}
+			return errors.Join(err, tx.PutPolicy(p))
+		})
+		second.Unmount(fs.ErrNotExist)
+		a.Start()
+		time.Sleep(time.Minute)
+		second.Unmount(nil)
+		a.Check(second.Fake.CreateShare("songs"))
+		time.Sleep(2 * time.Minute)
+		b.WantReplicas("films photos songs")
+	})
+}
+
+func TestExclusion_SurvivesARollback(t *testing.T) {
+	withUnprotected(t, "photos private", func(a, b *meshtest.Member) {
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"), "private")
+		a.MustProtect(control.SetPolicy{To: []string{"nas-b"}, Exclude: []string{"private"}})
+		a.Write("private", map[string]string{"file": "later"})
+		a.RollBack("private", "latest")
+		a.Move("private", "old")
+		time.Sleep(time.Minute)
+		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "private-usb", As: "private"}))
+		a.Cluster.Advance(2 * time.Hour)
+		b.WantReplicas("photos")
 	})
 }
 

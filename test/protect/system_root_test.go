@@ -189,7 +189,12 @@ func moveState(a *lab.Appliance) {
 //test:full
 func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
 	t.Parallel()
-	a, b := pairStartedBy(t, distro.OpenSUSE, func(a *lab.Appliance) { a.StartRelease(lab.Release{Commit: "e39943f6"}) })
+	a, b := pairStartedBy(t, distro.OpenSUSE, func(a *lab.Appliance) {
+		release := lab.Release{Commit: "e39943f6"}
+		programs := filepath.Dir(release.Binary(t))
+		a.System.Bind(programs, programs)
+		a.StartRelease(release)
+	})
 	lab.MustRun(t, "btrfs", "subvolume", "delete", a.System.Top("@/var/lib/machines"))
 	a.Must("protect", "/var") // 1.3.0 sent the keys by name
 	a.Must("sync")
