@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/say"
 )
 
@@ -284,7 +285,9 @@ func addPolicyCommand(p restore.OmittedPolicy) string {
 		words = append(words, "--all")
 	}
 	add("share", p.Shares...)
-	add("exclude", p.Exclude...)
+	for _, entry := range p.Exclude { // a recovery does not bring those shares back, and only a glob may match nothing
+		add("exclude", placement.AsGlob(entry))
+	}
 	add("to", p.To...)
 	if len(p.To) == 0 {
 		replaceAfter := "off"

@@ -119,8 +119,10 @@ func TestOverload_OneWarningForEachLostMember(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		for i, m := range f.Nodes {
-			f.Nodes[(i+1)%len(f.Nodes)].Grant(m)
-			f.Nodes[(i+2)%len(f.Nodes)].Grant(m)
+			for _, holder := range []*meshtest.Member{f.Nodes[(i+1)%len(f.Nodes)], f.Nodes[(i+2)%len(f.Nodes)]} {
+				holder.Grant(m)
+				m.SetTrust(holder, true)
+			}
 			meshtest.SmallShare(m)
 			_, err := m.AddPolicy(m.Ctx(), control.SetPolicy{Name: "all", All: true, Copies: 2, Set: task.Patch{EverySeconds: new(int64(60))}})
 			m.Check(err)

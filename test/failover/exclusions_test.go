@@ -9,6 +9,13 @@ import (
 	"btrmesh/test/support/meshtest"
 )
 
+// withoutExclusions returns the request that sends a place the shares which other places do not get, too.
+func withoutExclusions(place string) control.SetPolicy {
+	req := meshtest.HourlyTo(place)
+	req.Exclude = []string{}
+	return req
+}
+
 // withPartOnlyInVault runs test once photos/raw is excluded for nas-b and copied to a vault.
 func withPartOnlyInVault(t *testing.T, test func(a, b *meshtest.Member)) {
 	t.Helper()
@@ -30,7 +37,7 @@ func withPartOnlyInVault(t *testing.T, test func(a, b *meshtest.Member)) {
 				a.WantSynced()
 				a.Write("photos/raw", map[string]string{"two": "in the vault"})
 				a.MustAddVault("usb")
-				a.MustProtect(meshtest.HourlyTo("usb"))
+				a.MustProtect(withoutExclusions("usb"))
 				time.Sleep(time.Minute)
 				a.WantShare("photos", "safe", 1)
 				a.Write("photos", map[string]string{"one": "second"})
@@ -78,7 +85,7 @@ func TestExclusions_RestoreFindsThePartInTheOtherPlace(t *testing.T) {
 func TestExclusions_RestoreNamesThePartOfAnUnreachablePlace(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
 		a.MustProtect(control.SetPolicy{To: []string{b.Name}, Exclude: []string{"photos/raw"}})
-		a.MustProtect(meshtest.HourlyTo(c.Name))
+		a.MustProtect(withoutExclusions(c.Name))
 		a.WantSynced()
 		a.WantSynced()
 		c.Halt()

@@ -3,6 +3,7 @@
 package guides
 
 import (
+	"slices"
 	"testing"
 
 	"btrmesh/mesh/core/control"
@@ -26,6 +27,10 @@ func TestManual_Settings(t *testing.T) {
 	r.A.Must("policy", "edit", "everything", "--exclude", "scr*") // so that the new share gets no copy meanwhile
 	r.A.Share("scratch")
 	r.Follow("schedules.md", "Choose the shares")
+	r.A.Must("policy", "edit", "everything", "--exclude", "old*")
+	if p := lab.Items[control.Policy](r.A, "policy", "list")[0]; !slices.Equal(p.Exclude, []string{"scr*", "scratch", "old*"}) {
+		t.Errorf("the exclusions are %q", p.Exclude)
+	}
 	r.Follow("reference/policies.md", "Change or remove a policy")
 	r.Follow("schedules.md", "Choose how long history lasts")
 	r.Follow("reference/snapshots.md", "Pin and delete")

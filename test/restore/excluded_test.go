@@ -13,7 +13,7 @@ import (
 
 // deleteShareWithExcludedParts deletes photos with two excluded parts, of which only raw was ever copied.
 func deleteShareWithExcludedParts(a *meshtest.Member) {
-	a.MustProtect(control.SetPolicy{Exclude: []string{"photos/raw", "photos/cache"}})
+	a.MustProtect(control.SetPolicy{Exclude: []string{"photos/raw", "photos/cache*"}})
 	a.NewShare("photos/cache", map[string]string{"three": "never copied"})
 	time.Sleep(time.Minute)
 	a.Write("photos", map[string]string{"one": "newer"})

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -35,6 +37,21 @@ func NameIn(entry string) (name string, isExact bool) {
 		literal.WriteByte(entry[i])
 	}
 	return literal.String(), true
+}
+
+// AsGlob returns a glob that matches the same names as an entry.
+func AsGlob(entry string) string {
+	name, isExact := NameIn(entry)
+	if !isExact || name == "" {
+		return entry
+	}
+	name = spelling.Compose(name)
+	last, size := utf8.DecodeLastRuneInString(name)
+	class := string(last)
+	if !unicode.IsLetter(last) && !unicode.IsDigit(last) {
+		class = `\` + class
+	}
+	return Literal(name[:len(name)-size]) + "[" + class + "]"
 }
 
 // WholePool returns the entry that matches every share of a pool.

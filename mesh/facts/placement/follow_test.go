@@ -127,3 +127,13 @@ func TestFollow_EarlierPolicyKeepsUnpluggedPools(t *testing.T) {
 		t.Errorf("the goals are %+v", goals)
 	}
 }
+
+func TestAsGlob_MatchesTheSameName(t *testing.T) {
+	for _, name := range []string{"scratch", "a*", "a]", "a-", "cafe\u0301"} {
+		glob := AsGlob(Literal(name))
+		_, isExact := NameIn(glob)
+		if isExact || !matches([]string{glob}, Share{Name: name}) || matches([]string{glob}, Share{Name: name + "2"}) {
+			t.Errorf("%q becomes %q", name, glob)
+		}
+	}
+}
