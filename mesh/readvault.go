@@ -39,6 +39,7 @@ func ReadVault(ctx context.Context, access control.AddVault, askKey func() (stri
 	vaults := vaultpool.New(vaultpool.Deps{
 		Name: func() string { return "" }, Dir: os.TempDir(), Log: slog.New(slog.DiscardHandler), Now: time.Now, DialHost: stream.DialHost,
 		MountAt: stall.NewMounts(btrfs.AwaitResponse).At, IsReserved: func(string, btrfs.UUID) (bool, error) { return false, nil },
+		Zone: func() *time.Location { return time.Local },
 	})
 	visit, err := vaults.Visit(ctx, vaultpool.Request{
 		Location: at, Credentials: []byte(access.Credentials), CACert: caCert, HostKey: hostKey, Key: key,
