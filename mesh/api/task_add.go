@@ -36,12 +36,16 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
+	placed, err := a.placedByNaming(ctx, ends)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
 	change, _, err := a.addTask(ctx, req, ends, false)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
 	change.Caveats = append(bound, change.Caveats...)
-	return change, nil
+	return a.withPlaced(change, placed, ends.Target.Name), nil
 }
 
 // resolveEnds finds the share and the target of a new task.

@@ -194,6 +194,8 @@ type TaskChange struct {
 	Resumed bool `json:"resumed,omitempty"`
 	// Nested lists the tasks of nested subvolumes that a handover, takeback or new relay includes.
 	Nested []Task `json:"nested,omitempty"`
+	// Placed lists the copies that policies add, because a new task names its target for the first time.
+	Placed []Placement `json:"placed,omitempty"`
 	// Warnings list parts of the share that the replica will not reproduce exactly.
 	Warnings []string `json:"warnings,omitempty"`
 
