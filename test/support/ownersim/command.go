@@ -136,7 +136,15 @@ func (s *sim) runIn(ctx context.Context, n *node, words ...string) error {
 	s.must(err)
 	s.shortened = s.shortened || c.settings.KeepTarget != ""
 	s.observe()
+	var before copyTable
+	checksTable := slices.Contains(tableVerbs, c.verb) && !s.killing
+	if checksTable {
+		before = s.readTable(n)
+	}
 	err = s.execute(ctx, c)
+	if checksTable {
+		s.checkOtherSettings(c, before)
+	}
 	if err != nil {
 		s.note(n, "  failed: %v", err)
 	}

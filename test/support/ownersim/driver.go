@@ -12,10 +12,13 @@
 //  3. "Safe" is based on evidence: checkCopies, checkSafe, checkCoverage, checkAlarms
 //  4. No deletion is a surprise: checkDeletion, checkBases, checkAnnounced, checkPreview
 //  5. Restores are exact: checkShare, checkTree, checkRestored, execRestoreFile
-//  6. Settings stay: checkSettings, reapply
+//  6. An edit changes only what it names: expect, checkEdit, checkOtherSettings, checkSettings, reapply
 //  7. Previews are true, and hints are safe to paste: checkPreview, paste, pasteWarning, followRemedy
 //  8. Disks are the source of truth: loseDatabase, followed by all other checks
 //  9. Data goes only where both sides consented: checkConsent
+//
+// The histories of edits are an exception: their oracle compares the task list, as a table of copies, before and after
+// each step, and the disks with that table in the end.
 //
 // Some histories have a vault. The oracle reads it with the key from its sheet, through the packages of the
 // repository format, and applies the same checks as to a pool.
@@ -70,6 +73,18 @@ type Appliance interface {
 type Clock interface {
 	// SetClock makes the wall clock differ from the true time by offset.
 	SetClock(offset time.Duration)
+}
+
+// Browser is implemented by the appliances whose web UI the owner can use.
+type Browser interface {
+	// OpenForm loads the page at path.
+	OpenForm(path string) Form
+}
+
+// Form is a loaded form. Its methods submit it with text in one field, and all others as they were loaded.
+type Form interface {
+	Preview(field, text string)
+	Save(field, text string) error
 }
 
 // Resizer is implemented by the disks of a simulation in virtual time.

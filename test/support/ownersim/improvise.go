@@ -7,6 +7,10 @@ import (
 
 // improvise chooses a history while playing it, because each choice depends on the state of the mesh.
 func (s *sim) improvise() {
+	if s.Edits {
+		s.improviseEdits()
+		return
+	}
 	if s.Previews {
 		s.improvisePreviews()
 		return

@@ -29,7 +29,7 @@ type line struct {
 	action action
 }
 
-// action is an episodeStart, an operation or tidying. String returns its text in a script.
+// action is an episodeStart, an operation, an edit or tidying. String returns its text in a script.
 type action interface {
 	fmt.Stringer
 	perform(*sim)
@@ -109,6 +109,9 @@ func namedActions() []action {
 	episodes = append(episodes, ignoreEpisode, previewOperations())
 	for _, op := range slices.Concat(episodes...) {
 		actions = append(actions, op)
+	}
+	for _, e := range edits {
+		actions = append(actions, e)
 	}
 	return actions
 }

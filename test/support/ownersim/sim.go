@@ -21,6 +21,9 @@ type Config struct {
 	Virtual  bool          // time is virtual, so the owner may let days pass; every appliance is then a Clock
 	Tally    *Tally
 	Previews bool // play only the episodes that compare previews and remedies with their results; needs Virtual
+	// Edits plays only changes of what is copied, where and how, and checks the table of copies after each. It needs Virtual.
+	// The first appliance must be a Browser that finds its pools itself, and its USB disk must be unplugged.
+	Edits bool
 	// Outsider, if not nil, is a further daemon, and the only one that the appliances can reach without its help.
 	Outsider Appliance
 }
@@ -60,6 +63,7 @@ type sim struct {
 	intent
 	ledger
 	reversions
+	editing
 
 	t        *testing.T
 	nodes    []*node
@@ -105,11 +109,18 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 	if c.Outsider != nil {
 		s.useOutsider()
 	}
-	s.setUp()
+	if c.Edits {
+		s.setUpEdits()
+	} else {
+		s.setUp()
+	}
 	if c.Replay {
 		s.replay()
 	} else {
 		s.improvise()
+	}
+	if c.Edits {
+		s.finishEdits()
 	}
 }
 
