@@ -162,7 +162,9 @@ func (svc *Service) planGivingUp(ctx context.Context, r records, lost leaving, u
 		return len(p.Targets) == 0 && slices.ContainsFunc(r.tasks, sentThere)
 	}
 	var afterwards placement.Result
-	if slices.ContainsFunc(r.policies, hasChosenLost) {
+	// A policy that chooses its places also counts the copies of other policies and of tasks made by hand.
+	choosesPlaces := func(p state.Policy) bool { return len(p.Targets) == 0 }
+	if slices.ContainsFunc(r.policies, hasChosenLost) || (len(users) > 0 && slices.ContainsFunc(r.policies, choosesPlaces)) {
 		afterwards = svc.reconcile(ctx, rest, true)
 		g.Placed = placed(afterwards)
 	}
