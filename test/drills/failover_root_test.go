@@ -123,7 +123,7 @@ func (d *drill) stayOnStandIn() {
 	protect := []string{"protect", "--to", d.source.name}
 	for _, s := range d.subvolumes {
 		if s.excluded {
-			protect = append(protect, "--exclude", s.name())
+			protect = append(protect, "--exclude", s.name()+"*") // the failover has not brought every one back
 			d.system("cp", "-aT", d.source.path(s.name()), d.target().path(s.name()))
 		}
 	}
