@@ -22,7 +22,8 @@ func protectCommand() command {
 				"the settings that you omit. A setting changes only the existing copies of the named shares in the named places, " +
 				"and adds copies only for a named share or place that has none. On a terminal it shows a preview and asks first. " +
 				"Here --to also takes the mount point of a disk. It gets an encrypted vault with hourly copies, for which a script needs --yes. " +
-				"Only a btrfs disk that has replicas or is itself encrypted is used as a pool. Such a disk may be unplugged for 14 days, unless you give --away.",
+				"Only a btrfs disk that has replicas or is itself encrypted is used as a pool. " +
+				"Such a disk may be unplugged for 14 days, unless you give --away.",
 			examples: []string{
 				"sudo btrmesh protect",
 				"sudo btrmesh protect photos documents --copies 2",

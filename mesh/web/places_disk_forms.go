@@ -28,7 +28,9 @@ func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 	req := control.Protect{JoinRotation: true}
 	f := &form.Form{
 		Title: "Add a USB disk", Button: "Add disk", Fields: []*form.Field{choice},
-		Intro: []string{"All shares are copied to an encrypted vault on the disk, with a recovery sheet. A btrfs disk can get readable copies instead."},
+		Intro: []string{
+			"All shares are copied to an encrypted vault on the disk, with a recovery sheet. A btrfs disk can get readable copies instead.",
+		},
 	}
 	settings := editSettings(defaultSettings(false), false)
 	away := &form.Field{

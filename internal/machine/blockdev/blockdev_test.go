@@ -32,7 +32,8 @@ func TestOnly_FollowsStackedDevices(t *testing.T) {
 
 func TestAllEncrypted_FollowsStackedDevices(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for device, id := range map[string]string{"sda": "", "luks": "CRYPT-LUKS2-1", "checked": "CRYPT-INTEGRITY-1", "lvm": "LVM-1", "mixed": "LVM-2"} {
+	ids := map[string]string{"sda": "", "luks": "CRYPT-LUKS2-1", "checked": "CRYPT-INTEGRITY-1", "lvm": "LVM-1", "mixed": "LVM-2"}
+	for device, id := range ids {
 		err := errors.Join(os.MkdirAll(device+"/slaves", 0o755), os.Mkdir(device+"/dm", 0o755))
 		if err := errors.Join(err, os.WriteFile(device+"/dm/uuid", []byte(id), 0o644)); err != nil {
 			t.Fatal(err)
