@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
@@ -34,17 +33,17 @@ func (svc *Service) withParts(ctx context.Context, pool *pools.Pool, outer remov
 	all := []removal{outer}
 	going := map[btrfs.UUID]bool{} // by local UUID
 	for i := 0; i < len(all); i++ {
-		var parts []model.Part
+		var parts []btrfs.UUID // their origins
 		for _, item := range all[i].plan.Doomed() {
 			going[item.Local] = true
-			parts = append(parts, item.Provenance.Parts...)
+			parts = append(parts, item.Provenance.PartOrigins()...)
 		}
-		subjects, err := svc.holdersOf(ctx, outer.Subject, parts)
+		subjects, err := svc.holdersOf(ctx, pool, outer.Subject, parts)
 		if err != nil {
 			return nil, fmt.Errorf("find the parts of %s: %w", all[i].Name, err)
 		}
 		for _, s := range subjects {
-			plan, err := svc.planRemoval(ctx, pool, s, func(e catalog.Entry) bool { return isAmong(parts, e) && !going[e.Local] })
+			plan, err := svc.planRemoval(ctx, pool, s, func(e catalog.Entry) bool { return slices.Contains(parts, e.Origin) && !going[e.Local] })
 			if err != nil {
 				return nil, err
 			}
@@ -57,12 +56,8 @@ func (svc *Service) withParts(ctx context.Context, pool *pools.Pool, outer remov
 	return all, nil
 }
 
-func isAmong(parts []model.Part, e catalog.Entry) bool {
-	return slices.ContainsFunc(parts, func(part model.Part) bool { return !part.Snapshot.IsZero() && part.Snapshot == e.Origin })
-}
-
-// holdersOf returns the shares or replicas beside outer that may have the snapshots of some parts.
-func (svc *Service) holdersOf(ctx context.Context, outer Subject, parts []model.Part) ([]Subject, error) {
+// holdersOf returns the shares or replicas beside outer that have a snapshot with one of some origins.
+func (svc *Service) holdersOf(ctx context.Context, pool *pools.Pool, outer Subject, parts []btrfs.UUID) ([]Subject, error) {
 	switch {
 	case len(parts) == 0:
 		return nil, nil
@@ -73,19 +68,24 @@ func (svc *Service) holdersOf(ctx context.Context, outer Subject, parts []model.
 	if err != nil {
 		return nil, err
 	}
+	entries, err := svc.Catalog.In(pool).SourceSnapshots(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var subjects []Subject
 	isListed := map[btrfs.UUID]bool{}
-	for _, part := range parts {
-		own := seq.Filter(all, func(t state.Task) bool { return t.Pool == outer.Tasks[0].Pool && t.ShareUUID == part.Share })
-		if len(own) > 0 && !isListed[part.Share] {
-			isListed[part.Share] = true
+	for _, e := range seq.Filter(entries, func(e catalog.Entry) bool { return slices.Contains(parts, e.Origin) }) {
+		share := e.Source.ShareUUID
+		own := seq.Filter(all, func(t state.Task) bool { return t.Pool == outer.Tasks[0].Pool && t.ShareUUID == share })
+		if len(own) > 0 && !isListed[share] {
+			isListed[share] = true
 			subjects = append(subjects, Subject{Name: own[0].Share, Tasks: own})
 		}
 	}
 	return subjects, nil
 }
 
-func (svc *Service) replicasOf(ctx context.Context, outer inventory.Replica, parts []model.Part) ([]Subject, error) {
+func (svc *Service) replicasOf(ctx context.Context, outer inventory.Replica, parts []btrfs.UUID) ([]Subject, error) {
 	listing, err := svc.Inventory.List(ctx)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (svc *Service) replicasOf(ctx context.Context, outer inventory.Replica, par
 	var subjects []Subject
 	for _, r := range listing.Items {
 		isBeside := r.ID.Source == outer.ID.Source && r.ID.Pool == outer.ID.Pool
-		if isBeside && slices.ContainsFunc(r.Entries, func(e catalog.Entry) bool { return isAmong(parts, e) }) {
+		if isBeside && slices.ContainsFunc(r.Entries, func(e catalog.Entry) bool { return slices.Contains(parts, e.Origin) }) {
 			subjects = append(subjects, OfReplica(r))
 		}
 	}
