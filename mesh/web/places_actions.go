@@ -156,7 +156,9 @@ func (l locale) vaultActions(p storagePlace) []placeAction {
 	if v == nil {
 		return nil
 	}
-	confirm := placeAction{Title: "Confirm the key", Help: "Tests whether your sheet is right.", Label: "Confirm key…", URL: p.do("confirm-vault")}
+	confirm := placeAction{
+		Title: "Confirm the key", Help: "Tests whether your sheet is right.", Label: "Confirm key…", URL: p.do("confirm-vault"),
+	}
 	if !v.Confirmed {
 		confirm.Name = "Confirm key of " + v.Name
 		confirm.IsInList = true
