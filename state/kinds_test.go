@@ -43,8 +43,11 @@ func aTask() Task {
 		Name: "photos-nas-b", Share: "photos", ShareUUID: uuid(4), Pool: uuid(3), PoolName: "tank", Target: id(2),
 		TargetPool: "vault", Enabled: true, Changed: noon,
 		Settings: task.Settings{EverySeconds: 300, KeepSource: 2, KeepTarget: "last=24,daily=7"},
-		Created:  noon, Progress: Progress{NextRun: 413, FreshAt: noon, LastCommitted: "20261123T120000Z", Base: uuid(5), Failures: 3,
-			NextTry: noon.Add(time.Minute), RunRequested: noon.Add(time.Second), FullRequested: true},
+		Created:  noon,
+		Progress: Progress{
+			NextRun: 413, FreshAt: noon, LastCommitted: "20261123T120000Z", Base: uuid(5), Failures: 3,
+			NextTry: noon.Add(time.Minute), RunRequested: noon.Add(time.Second), FullRequested: true,
+		},
 	}
 }
 

@@ -55,13 +55,13 @@ func (s *Server) run(r *http.Request) (any, error) {
 	}
 	number, _ := strconv.ParseUint(r.PathValue("run"), 10, 64)
 	run, err := s.API.RunAt(t.Name, number)
-	return runPage{run.WithFileNames(asAdministrator(r)), subject}, err
+	return runPage{run.WithFileNames(asAdministrator(r.Context())), subject}, err
 }
 
 func (s *Server) receivedRun(r *http.Request) (any, error) {
 	number, _ := strconv.ParseUint(r.PathValue("run"), 10, 64)
 	run, err := s.API.ReceivedRun(r.PathValue("source"), r.PathValue("task"), number)
-	run = run.WithFileNames(asAdministrator(r))
+	run = run.WithFileNames(asAdministrator(r.Context()))
 	if run.Error != nil {
 		run.Error.Hints = nil // they are commands for the source
 	}

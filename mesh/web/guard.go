@@ -86,8 +86,8 @@ func (s *Server) fromProxiedOrigin(r *http.Request) bool {
 }
 
 // asAdministrator returns the context of a request that has logged in, with the access that shows the names of files.
-func asAdministrator(r *http.Request) context.Context {
-	return control.WithAccess(r.Context(), control.Change)
+func asAdministrator(ctx context.Context) context.Context {
+	return control.WithAccess(ctx, control.Change)
 }
 
 // overHTTPS reports whether the browser uses HTTPS, to this server or to a proxy.

@@ -40,7 +40,7 @@ func (v verdict) Icon() string {
 
 func (s *Server) overview(r *http.Request) (any, error) {
 	// The cards may name files, because every user who is logged in can browse them.
-	st, err := s.API.Status(asAdministrator(r), control.StatusRequest{})
+	st, err := s.API.Status(asAdministrator(r.Context()), control.StatusRequest{})
 	if err != nil {
 		return nil, err
 	}

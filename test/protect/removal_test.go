@@ -169,3 +169,26 @@ func TestRemoveAppliance_SuccessorStillGetsTheLimitsOfItsGrant(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovePlace_KeepsTheExclusionsOfItsPolicy(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a := f.Nodes[0]
+		meshtest.PairNodes(a, f.Nodes[1])
+		a.MustAddVault("cloud")
+		for _, share := range []string{"docs", "private", "scratch"} {
+			a.NewShare(share, nil)
+		}
+		req := meshtest.HourlyTo("cloud")
+		req.Exclude = []string{"private", "scr*"}
+		a.MustProtect(req)
+		_, _, err := removals["cloud"](a, control.Dry{})
+		a.Check(err)
+		a.Check(a.Fake.RenameShare("private", "diary"))
+		a.Restart()
+
+		a.MustProtect(meshtest.HourlyTo("nas-b"))
+		a.WantTasks("docs-nas-b")
+		a.MustProtect(control.SetPolicy{}, "diary")
+		a.WantTasks("diary-nas-b docs-nas-b")
+	})
+}

@@ -32,10 +32,10 @@ func TestLimit_HoursApplyToRunningTransfers(t *testing.T) {
 
 				begin := f.Now().Truncate(time.Hour)
 				for _, c := range []struct {
-					second time.Duration
+					second int
 					want   int64
 				}{{59, 16 << 10}, {61, 4 << 10}, {119, 4 << 10}, {121, 16 << 10}} {
-					time.Sleep(begin.Add(c.second * time.Second).Sub(f.Now()))
+					time.Sleep(begin.Add(time.Duration(c.second) * time.Second).Sub(f.Now()))
 					if run := a.Shown("photos-" + place).Progress; run == nil || run.LimitBytesPerSecond == nil || *run.LimitBytesPerSecond != c.want {
 						f.T.Fatalf("in second %d, the run is %+v; want a limit of %d", c.second, run, c.want)
 					}

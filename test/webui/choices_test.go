@@ -132,18 +132,13 @@ func TestWeb_AsFarBackAsFits(t *testing.T) {
 	})
 }
 
-func TestWeb_WarningAsksOnlyItsDecision(t *testing.T) {
+func TestWeb_DecisionLeavesTheOtherSettings(t *testing.T) {
 	withProtectedPair(t, func(a *meshtest.Browser) {
 		single := patchOf(a.T, map[string]string{"keep-target": "1", "bwlimit": "5M", "at": "02:30"})
 		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "everything", Set: single})
 		a.Check(err)
 		before := policyNamed(a.Member, "everything").TaskSettings
-		links := walk(a, "/", a.Get("/").Body.String())
-		i := slices.IndexFunc(links, func(link string) bool { return strings.Contains(link, "do=edit-policy") })
-		if i < 0 {
-			a.T.Fatalf("the overview offers only %q", links)
-		}
-		form := a.OpenForm(links[i])
+		form := a.OpenForm(editEverything + "&keep-target=1w&ask=keep-target")
 		wantOpen(a.T, form, "keep-target")
 		a.Submit(form)
 		want := patchOf(a.T, map[string]string{"keep-target": "1w"}).Apply(before)

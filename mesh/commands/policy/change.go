@@ -77,7 +77,7 @@ func (svc *Service) storeNew(ctx context.Context, r *records, req Request, dry b
 	if err := svc.confirmTargets(r, req, dry); err != nil {
 		return Change{}, err
 	}
-	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
+	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return putPolicy(tx, p) }); err != nil {
 		return Change{}, fmt.Errorf("store policy: %w", err)
 	}
 	r.policies = append(r.policies, p)

@@ -118,6 +118,9 @@ func (g GivenUp) store(tx *state.Tx, lost leaving) error {
 		}
 	}
 	for _, p := range g.Removed {
+		if err := tx.KeepExclusions(p); err != nil {
+			return err
+		}
 		if err := tx.DeletePolicy(p.Name); err != nil {
 			return err
 		}

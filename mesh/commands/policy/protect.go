@@ -117,7 +117,11 @@ func (svc *Service) choose(ctx context.Context, r records, w wish) (Request, err
 	if err != nil {
 		return Request{}, err
 	}
-	return w.keepingExclusions(req), nil
+	former, err := svc.formerExclusions(ctx, r)
+	if err != nil {
+		return Request{}, err
+	}
+	return w.keepingExclusions(req, former), nil
 }
 
 // RotatesLocalDisks reports whether p is enabled and sends to a disk of this appliance that may be away.

@@ -132,7 +132,7 @@ func (svc *Service) commit(r *records, d draft, revisions []tasks.Revision, dry 
 
 func (d draft) store(tx *state.Tx) error {
 	for _, p := range d.policies {
-		if err := tx.PutPolicy(p); err != nil {
+		if err := putPolicy(tx, p); err != nil {
 			return fmt.Errorf("store policy %s: %w", p.Name, err)
 		}
 	}

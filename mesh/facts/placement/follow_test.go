@@ -41,56 +41,59 @@ func (m *mesh) mount(name string, disk byte) LocalPool {
 func TestFollow_Cases(t *testing.T) {
 	for _, c := range []struct {
 		name, shares, selected, excluded string
-		change                           func(*mesh, *testing.T)
+		change                           func(*testing.T, *mesh)
 		wantLists, wantCopied            string
 	}{
-		{"excluded share", "a b", "", "b", func(m *mesh, _ *testing.T) { m.rename("b", "c") }, "/c", "a"},
-		{"parent of an excluded part", "a a/b", "", "tank:a/b", func(m *mesh, _ *testing.T) { m.rename("a", "c") }, "/tank:c/b", "c"},
-		{"excluded parent", "a a/b", "", "a", func(m *mesh, _ *testing.T) { m.rename("a", "c") }, "/c", ""},
-		{"part leaves an excluded share", "a a/b", "", "a", func(m *mesh, _ *testing.T) { m.rename("a/b", "b") }, "/a b", ""},
-		{"share leaves a glob", "a b1 b2", "", "b*", func(m *mesh, _ *testing.T) { m.rename("b1", "c") }, "/b* tank:c", "a"},
-		{"excluded directory", "d/a d/b", "", "d", func(m *mesh, _ *testing.T) { m.rename("d", "e") }, "/e/a e/b", ""},
-		{"pool", "a b", "", "tank:b tank:c*", func(m *mesh, _ *testing.T) {
+		{"excluded share", "a b", "", "b", func(_ *testing.T, m *mesh) { m.rename("b", "c") }, "/c", "a"},
+		{"parent of an excluded part", "a a/b", "", "tank:a/b", func(_ *testing.T, m *mesh) { m.rename("a", "c") }, "/tank:c/b", "c"},
+		{"excluded parent", "a a/b", "", "a", func(_ *testing.T, m *mesh) { m.rename("a", "c") }, "/c", ""},
+		{"part leaves an excluded share", "a a/b", "", "a", func(_ *testing.T, m *mesh) { m.rename("a/b", "b") }, "/a b", ""},
+		{"share leaves a glob", "a b1 b2", "", "b*", func(_ *testing.T, m *mesh) { m.rename("b1", "c") }, "/b* tank:c", "a"},
+		{"excluded directory", "d/a d/b", "", "d", func(_ *testing.T, m *mesh) { m.rename("d", "e") }, "/e/a e/b", ""},
+		{"pool", "a b", "", "tank:b tank:c*", func(_ *testing.T, m *mesh) {
 			m.Pools[0].Name, m.Shares[0].PoolName, m.Shares[1].PoolName = "big", "big", "big"
 			m.create("c1", m.Pools[0])
 		}, "/big:b big:c*", "a"},
-		{"swap", "b", "", "b", func(m *mesh, _ *testing.T) { m.rename("b", "old"); m.create("b", m.Pools[0]) }, "/b old", ""},
-		{"slow swap", "b", "", "b", func(m *mesh, t *testing.T) {
+		{"swap", "b", "", "b", func(_ *testing.T, m *mesh) { m.rename("b", "old"); m.create("b", m.Pools[0]) }, "/b old", ""},
+		{"slow swap", "b", "", "b", func(t *testing.T, m *mesh) {
+			t.Helper()
 			m.rename("b", "old")
 			m.follow(t)
 			m.create("b", m.Pools[0]).IsClone = true
 		}, "/old b", ""},
-		{"new share with a former name", "b", "", "b", func(m *mesh, t *testing.T) {
+		{"new share with a former name", "b", "", "b", func(t *testing.T, m *mesh) {
+			t.Helper()
 			m.rename("b", "old")
 			m.follow(t)
 			m.create("b", m.Pools[0])
 		}, "/old", "b"},
-		{"excluded share is made anew", "b", "", "b", func(m *mesh, _ *testing.T) { m.Shares = nil; m.create("b", m.Pools[0]) }, "/b", ""},
-		{"renamed while unplugged", "b1", "", "b*", func(m *mesh, t *testing.T) {
+		{"excluded share is made anew", "b", "", "b", func(_ *testing.T, m *mesh) { m.Shares = nil; m.create("b", m.Pools[0]) }, "/b", ""},
+		{"renamed while unplugged", "b1", "", "b*", func(t *testing.T, m *mesh) {
+			t.Helper()
 			away := m.Shares
 			m.Shares, m.Pools[0].IsRead = nil, false
 			m.follow(t)
 			m.Shares, m.Pools[0].IsRead = away, true
 			m.rename("b1", "c")
 		}, "/b* tank:c", ""},
-		{"selected share", "a", "a", "", func(m *mesh, _ *testing.T) { m.rename("a", "c"); m.create("a", m.Pools[0]) }, "c/", "c"},
-		{"namesake of a deleted share", "a", "a", "", func(m *mesh, _ *testing.T) { m.Shares = nil; m.create("a", m.Pools[0]) }, "a/", ""},
-		{"recovered share", "a", "a", "", func(m *mesh, _ *testing.T) {
+		{"selected share", "a", "a", "", func(_ *testing.T, m *mesh) { m.rename("a", "c"); m.create("a", m.Pools[0]) }, "c/", "c"},
+		{"namesake of a deleted share", "a", "a", "", func(_ *testing.T, m *mesh) { m.Shares = nil; m.create("a", m.Pools[0]) }, "a/", ""},
+		{"recovered share", "a", "a", "", func(_ *testing.T, m *mesh) {
 			id := m.Shares[0].UUID
 			m.Shares = nil
 			m.create("a", m.Pools[0]).ID = id
 		}, "a/", "a"},
-		{"name of a later share", "", "a", "", func(m *mesh, _ *testing.T) { m.create("a", m.Pools[0]) }, "a/", "a"},
-		{"later disk", "a", "", "", func(m *mesh, _ *testing.T) { m.create("x", m.mount("usb", 1)) }, "/", "a"},
-		{"later disk and a glob", "a", "* x", "", func(m *mesh, _ *testing.T) { m.create("x", m.mount("usb", 1)) }, "* x/", "a"},
-		{"later disk by name", "a", "usb:*", "", func(m *mesh, _ *testing.T) { m.create("x", m.mount("usb", 1)) }, "usb:*/", "x"},
-		{"disk with the same label", "", "", "", func(m *mesh, _ *testing.T) { m.Pools = nil; m.create("x", m.mount("tank", 1)) }, "/", ""},
-		{"adopted disk", "", "", "", func(m *mesh, _ *testing.T) {
+		{"name of a later share", "", "a", "", func(_ *testing.T, m *mesh) { m.create("a", m.Pools[0]) }, "a/", "a"},
+		{"later disk", "a", "", "", func(_ *testing.T, m *mesh) { m.create("x", m.mount("usb", 1)) }, "/", "a"},
+		{"later disk and a glob", "a", "* x", "", func(_ *testing.T, m *mesh) { m.create("x", m.mount("usb", 1)) }, "* x/", "a"},
+		{"later disk by name", "a", "usb:*", "", func(_ *testing.T, m *mesh) { m.create("x", m.mount("usb", 1)) }, "usb:*/", "x"},
+		{"disk with the same label", "", "", "", func(_ *testing.T, m *mesh) { m.Pools = nil; m.create("x", m.mount("tank", 1)) }, "/", ""},
+		{"adopted disk", "", "", "", func(_ *testing.T, m *mesh) {
 			m.Pools = nil
 			m.create("x", m.mount("tank", 1))
 			m.Pools[0].IsOwn = true
 		}, "/", "x"},
-		{"other Unicode form", "e\u0301", "", "\u00e9", func(m *mesh, _ *testing.T) { m.rename("e\u0301", "c") }, "/c", ""},
+		{"other Unicode form", "e\u0301", "", "\u00e9", func(_ *testing.T, m *mesh) { m.rename("e\u0301", "c") }, "/c", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMesh(2, strings.Fields(c.shares)...)
@@ -101,7 +104,7 @@ func TestFollow_Cases(t *testing.T) {
 			m.policy.Shares = strings.Fields(c.selected)
 			m.policy.Exclude = strings.Fields(c.excluded)
 			m.follow(t)
-			c.change(m, t)
+			c.change(t, m)
 			m.follow(t)
 			var copied []string
 			for _, g := range m.step().Goals {

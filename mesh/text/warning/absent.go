@@ -83,7 +83,7 @@ func hasFilesAt(ctx context.Context, disk *pools.Pool, name string) (bool, error
 }
 
 // offerRemovals adds the last resort to the warning about each member that has been offline for longer than a restart takes.
-func (svc *Service) offerRemovals(list []control.Condition, inv *inventory.Inventory, appliances []control.Appliance, now time.Time) {
+func (svc *Service) offerRemovals(list []control.Condition, appliances []control.Appliance, now time.Time) {
 	for _, a := range appliances {
 		id, err := certs.ParseID(a.ID)
 		i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == codeOffline && c.Subject == a.Name })

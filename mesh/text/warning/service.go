@@ -200,7 +200,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	r.Shares, unknownOwners = svc.withoutDiskSharers(me, r.Shares)
 	var forgotten []control.Condition
 	r.Shares, forgotten = svc.withoutForgotten(me, r.Shares)
-	svc.offerRemovals(list, inv, r.Appliances, svc.Now())
+	svc.offerRemovals(list, r.Appliances, svc.Now())
 	tasks := withStandingFailures(r.Tasks)
 	moves := svc.moveConditions(tree)
 	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(me, inv), moves), tasks, canWait)

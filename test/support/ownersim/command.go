@@ -139,11 +139,11 @@ func (s *sim) runIn(ctx context.Context, n *node, words ...string) error {
 	var before copyTable
 	checksTable := slices.Contains(tableVerbs, c.verb) && !s.killing
 	if checksTable {
-		before = s.readTable(n)
+		before = s.readTable(n) //nolint:contextcheck // the oracle must outlive a command that is cut short
 	}
 	err = s.execute(ctx, c)
 	if checksTable {
-		s.checkOtherSettings(c, before)
+		s.checkOtherSettings(c, before) //nolint:contextcheck // likewise
 	}
 	if err != nil {
 		s.note(n, "  failed: %v", err)

@@ -124,7 +124,6 @@ func (s *sim) editRemovePlace() bool {
 	sc := scope{mayRemove: isThere, mustGo: isThere, mayAdd: func(c cell) bool {
 		return replaces && s.isTrusted(c) && before.has(func(old cell) bool { return isThere(old) && old.share == c.share })
 	}}
-	policies := len(s.listPolicies())
 	isRemoved := s.checkEdit("remove "+gone.name, sc, func(dry control.Dry) ([]string, error) {
 		if gone.name == editedVault {
 			done, err := call(s.t.Context(), s.at, control.RouteVaultRemove, gone.name, control.RemoveVault{Dry: dry})
@@ -138,23 +137,7 @@ func (s *sim) editRemovePlace() bool {
 	}
 	s.places = slices.DeleteFunc(s.places, func(d destination) bool { return d == gone })
 	delete(s.consented, gone.name)
-	if left := s.listPolicies(); len(left) < policies {
-		s.endExclusions(left)
-	}
 	return true
-}
-
-// endExclusions notes that a policy has ended with its last place. Only the exclusions of the remaining policies continue.
-func (s *sim) endExclusions(remaining []control.Policy) {
-	for _, share := range s.liveShares() {
-		isNamed := func(entry string) bool { return withoutPool(entry) == share.name }
-		if slices.ContainsFunc(remaining, func(p control.Policy) bool { return slices.ContainsFunc(p.Exclude, isNamed) }) {
-			continue
-		}
-		for _, id := range share.tree {
-			delete(s.excluded, id)
-		}
-	}
 }
 
 func announcedByRemoval(effects *control.GivenUp) []string {
