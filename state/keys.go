@@ -43,25 +43,27 @@ import (
 //	11 ‖ name                               Policy
 //	12 ‖ appliance ‖ pool                   Place
 //	13 ‖ name                               Policy that has ended; see KeepExclusions
+//	14 ‖ appliance ‖ pool                   Place that was removed; see FormerSettings
 const (
-	kindSchema     = 0x00
-	kindAppliance  = 0x01
-	kindPeer       = 0x02
-	kindGrant      = 0x03
-	kindTask       = 0x04
-	kindRun        = 0x05
-	kindReplica    = 0x06
-	kindOpenRun    = 0x08
-	kindRecord     = 0x09
-	kindRuling     = 0x0b
-	kindInvite     = 0x0c
-	kindChanges    = 0x0d
-	kindIdentity   = 0x0e
-	kindMigration  = 0x0f
-	kindReport     = 0x10
-	kindPolicy     = 0x11
-	kindPlace      = 0x12
-	kindExclusions = 0x13
+	kindSchema      = 0x00
+	kindAppliance   = 0x01
+	kindPeer        = 0x02
+	kindGrant       = 0x03
+	kindTask        = 0x04
+	kindRun         = 0x05
+	kindReplica     = 0x06
+	kindOpenRun     = 0x08
+	kindRecord      = 0x09
+	kindRuling      = 0x0b
+	kindInvite      = 0x0c
+	kindChanges     = 0x0d
+	kindIdentity    = 0x0e
+	kindMigration   = 0x0f
+	kindReport      = 0x10
+	kindPolicy      = 0x11
+	kindPlace       = 0x12
+	kindExclusions  = 0x13
+	kindFormerPlace = 0x14
 )
 
 const (

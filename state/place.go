@@ -17,22 +17,24 @@ type Place struct {
 	PackedIgnore string `cbor:"155,keyasint,omitzero"`
 }
 
-func placeKey(id PolicyTarget) []byte { return keyOf(kindPlace, id.Appliance[:], []byte(id.Pool)) }
-
 // Places returns the places that have settings of their own. See [Tx] for corrupt entries.
 func (tx *Tx) Places() ([]Place, error) { return list[Place](tx, []byte{kindPlace}) }
 
 // PlaceSettings returns the settings that a place has of its own, if any.
 func (tx *Tx) PlaceSettings(id PolicyTarget) (task.Layer, error) {
-	place, _, err := get[Place](tx, placeKey(id))
+	place, _, err := get[Place](tx, keyOf(kindPlace, id.Appliance[:], []byte(id.Pool)))
 	return place.Settings, err
 }
 
 // SetPlaceSettings replaces the settings of a place, and so changes those of its tasks.
 func (tx *Tx) SetPlaceSettings(id PolicyTarget, settings task.Layer) error {
 	tx.noteTasks(func(t Task) bool { return t.Place() == id })
+	return tx.putPlace(kindPlace, id, settings)
+}
+
+func (tx *Tx) putPlace(kind byte, id PolicyTarget, settings task.Layer) error {
 	if settings.Keys == 0 {
-		return tx.drop(placeKey(id))
+		return tx.drop(keyOf(kind, id.Appliance[:], []byte(id.Pool)))
 	}
-	return tx.put(Place{Version: PlaceVersion, ID: id, Settings: settings}, kindPlace, id.Appliance[:], []byte(id.Pool))
+	return tx.put(Place{Version: PlaceVersion, ID: id, Settings: settings}, kind, id.Appliance[:], []byte(id.Pool))
 }

@@ -58,7 +58,7 @@ func runApply(s *session) error {
 		}
 		return slices.Concat([]string{first},
 			each(a.Changes, func(f control.Fact) string { return "  " + f.Name + ": " + f.Text }),
-			factLines(s.EditedHistory(a.History)),
+			factLines(slices.Concat(s.NewCopies(a.Placed), s.EditedHistory(a.History))),
 			each(a.Warnings, func(w string) string { return "  warning: " + w }))
 	})
 }

@@ -199,7 +199,8 @@ func nextAfterAdding(c control.VaultChange) []string {
 	case len(c.Vault.Shares) == 0:
 		return []string{protectHint(c.Vault.Name)}
 	case !c.Known:
-		return step.Hints(step.Recover().Intro("To restore its shares"))
+		resume := shell.Command("To copy to it again: sudo btrmesh protect --to %s", c.Vault.Name)
+		return append(step.Hints(step.Recover().Intro("To restore its shares")), resume)
 	}
 	return nil
 }

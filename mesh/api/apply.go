@@ -52,6 +52,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 		return control.Applied{}, err
 	}
 	applied := control.Applied{Changed: len(result.Changes) > 0, Changes: []control.Fact{}, Warnings: m.Warnings}
+	applied.Placed = a.showPlaced(result.Placed)
 	applied.History = a.svc.View.History(result.Loss)
 	for _, table := range result.Unmatched {
 		applied.Warnings = append(applied.Warnings,

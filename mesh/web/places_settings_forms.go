@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
@@ -15,16 +16,20 @@ func errUnusedPlace(p storagePlace) error {
 	return problem.Usage("nothing is copied to %s yet.", p.Name)
 }
 
-// usualSettings returns the settings that most copies in a place have, and whether some have others. p must have tasks.
+// usualSettings returns, for each setting, the value that most copies in a place have, and whether some have others.
 func (p storagePlace) usualSettings() (usual task.Settings, isMixed bool) {
-	count := map[task.Settings]int{}
-	for _, t := range p.Tasks {
-		count[t.TaskSettings]++
-		if count[t.TaskSettings] > count[usual] {
-			usual = t.TaskSettings
+	for _, s := range setting.All {
+		count := map[task.Settings]int{}
+		for _, t := range p.Tasks {
+			value := t.Only(s.Key)
+			count[value]++
+			if count[value] > count[usual.Only(s.Key)] {
+				s.Copy(&usual, value)
+			}
 		}
+		isMixed = isMixed || len(count) > 1
 	}
-	return usual, len(count) > 1
+	return usual, isMixed
 }
 
 // editPlace changes settings of all copies in a place.

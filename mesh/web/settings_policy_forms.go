@@ -256,7 +256,8 @@ func (s *Server) apply(*http.Request) (*form.Form, error) {
 		Warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.Apply(ctx, control.Apply{TOML: document, Dry: dryRun})
 			l := s.locale()
-			return slices.Concat(factLines(would.Changes), factLines(l.historyFacts(l.EditedHistory(would.History))), would.Warnings), err
+			facts := slices.Concat(would.Changes, l.placementFacts(would.Placed), l.historyFacts(l.EditedHistory(would.History)))
+			return append(factLines(facts), would.Warnings...), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			applied, err := s.API.Apply(ctx, control.Apply{TOML: document})

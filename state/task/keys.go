@@ -1,5 +1,7 @@
 package task
 
+import "reflect"
+
 // Keys is a set of settings. Its bits are stored and reported, so they never change.
 type Keys uint32
 
@@ -102,6 +104,22 @@ func (s Settings) Layer(keys Keys) Layer { return Layer{Keys: keys, Values: s.On
 
 // Over returns base with the settings of l.
 func (l Layer) Over(base Settings) Settings { return base.With(l.Keys, l.Values) }
+
+// Patch returns the patch that gives exactly the settings of l.
+func (l Layer) Patch() Patch {
+	var p Patch
+	for field, change := range reflect.ValueOf(&p).Elem().Fields() {
+		value := reflect.ValueOf(&l.Values).Elem().FieldByName(field.Name)
+		if !value.IsValid() { // it edits a list
+			continue
+		}
+		change.Set(value.Addr())
+		if p.Keys()&^l.Keys != 0 {
+			change.SetZero()
+		}
+	}
+	return p
+}
 
 // Derive returns the settings of one copy. The most specific value wins.
 func Derive(policy Settings, place, own Layer) Settings { return own.Over(place.Over(policy)) }

@@ -42,3 +42,11 @@ func TestPatch_KeysCoverEachField(t *testing.T) {
 		}
 	}
 }
+
+func TestLayer_PatchGivesExactlyItsSettings(t *testing.T) {
+	layer := Settings{EverySeconds: 60, KeepTarget: "last=2", Ignore: "*.iso"}.Layer(KeyFrequency | KeyWindow | KeyIgnore)
+	base := Settings{EverySeconds: 86400, Schedule: "0 2 * * *", KeepTarget: "last=9", Window: "22:00-06:00"}
+	if p := layer.Patch(); p.Keys() != layer.Keys || p.Apply(base) != layer.Over(base) {
+		t.Errorf("the patch gives %b, and turns the base into %+v", p.Keys(), p.Apply(base))
+	}
+}

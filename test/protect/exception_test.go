@@ -178,3 +178,26 @@ func TestProtect_NamesThePatternsThatEnd(t *testing.T) {
 			"Newly ignored: *.mkv. No longer ignored, and uploaded by the next run: *.iso.")
 	})
 }
+
+func TestApply_ShowsTheCopiesAndHistoriesThatItChanges(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("7d")}}, "photos")
+		exported := a.MustExport()
+		done := a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("2y")}})
+		if text := strings.Join(say.Texts(say.Style{}.Protected(done)), "\n"); strings.Contains(text, "keeps its own") {
+			t.Errorf("photos gets two years like the others, but the result is:\n%s", text)
+		}
+		a.MustProtect(control.SetPolicy{Exclude: []string{"docs"}})
+		for _, isDry := range []bool{true, false} {
+			applied, err := a.Apply(a.Ctx(), control.Apply{TOML: exported, Dry: control.Dry{DryRun: isDry}})
+			a.Check(err)
+			text := strings.Join(say.Texts(say.Style{}.EditedHistory(applied.History)), "\n")
+			if !strings.Contains(text, "2 years → 7 days") || strings.Contains(text, "keeps its own") {
+				t.Errorf("the history changes as follows:\n%s", text)
+			}
+			if len(applied.Placed) != 1 || applied.Placed[0].Share != "docs" {
+				t.Errorf("the new copies are %+v", applied.Placed)
+			}
+		}
+	})
+}

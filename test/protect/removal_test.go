@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -190,5 +191,33 @@ func TestRemovePlace_KeepsTheExclusionsOfItsPolicy(t *testing.T) {
 		a.WantTasks("docs-nas-b")
 		a.MustProtect(control.SetPolicy{}, "diary")
 		a.WantTasks("diary-nas-b docs-nas-b")
+	})
+}
+
+//test:full
+func TestRemovePlace_SettingsReturnWithIt(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
+		a := f.Nodes[0]
+		a.AddDisks()
+		a.NewShare("docs", map[string]string{"letter": "good"})
+		const disk = "nas-a:usb1"
+		a.MustProtect(control.SetPolicy{To: []string{disk}, Set: task.Patch{
+			EverySeconds: new(int64(7200)), KeepTarget: new("1y"), LimitBytesPerSecond: new(int64(2 << 20)), AwaySeconds: new(int64(86400)),
+		}})
+		a.WantSynced()
+		want := a.Shown("docs-usb1").TaskSettings
+		_, _, err := removals[disk](a, control.Dry{})
+		a.Check(err)
+		a.WantApplied(control.Apply{TOML: a.MustExport()}, 0)
+
+		want.EverySeconds = 600
+		preview, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{
+			To: []string{disk}, Set: every(600).Set, Dry: control.Dry{DryRun: true},
+		}})
+		a.Check(err)
+		done := a.MustProtect(every(600, disk))
+		if got := a.Shown("docs-usb1").TaskSettings; got != want || preview.Policy.TaskSettings != want || len(done.Policy.Exceptions) > 0 {
+			t.Errorf("got %+v after a preview of %+v, with the exceptions %v", got, preview.Policy.TaskSettings, done.Policy.Exceptions)
+		}
 	})
 }

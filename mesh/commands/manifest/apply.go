@@ -3,6 +3,7 @@ package manifest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"btrmesh/certs"
@@ -18,6 +19,7 @@ import (
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/loss"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Deps are the dependencies of a Service.
@@ -66,9 +68,10 @@ type Change struct {
 // Result is the effect of a manifest.
 type Result struct {
 	Changes   []Change
-	Strangers []Appliance // the tables that were ignored, because no other member has their ID
-	Unmatched []Exception // the tables that were ignored, because their policy has no such copy
-	Absent    []Options   // the tables that were ignored, because their object does not exist
+	Strangers []Appliance     // the tables that were ignored, because no other member has their ID
+	Unmatched []Exception     // the tables that were ignored, because their policy has no such copy
+	Absent    []Options       // the tables that were ignored, because their object does not exist
+	Placed    []policy.Placed // the copies that policies add
 	Loss      loss.Account
 }
 
@@ -111,7 +114,11 @@ func (svc *Service) Export(ctx context.Context, options []Option) (string, error
 	if err != nil {
 		return "", fmt.Errorf("read places: %w", err)
 	}
-	places = seq.Filter(places, func(p state.Place) bool { return p.ID.Appliance == svc.Me || svc.Members.Has(p.ID.Appliance) })
+	places = seq.Filter(places, func(p state.Place) bool { // the others have been removed
+		isNamed := func(policy state.Policy) bool { return slices.Contains(policy.Targets, p.ID) }
+		isUsed := func(t state.Task) bool { return t.Place() == p.ID && t.Phase != task.Archived }
+		return slices.ContainsFunc(policies, isNamed) || slices.ContainsFunc(u.Tasks, isUsed)
+	})
 	stored := Stored{Policies: policies, Tasks: u.Tasks, Places: places, Grants: grants, Members: members, options: values}
 	return Format(stored, svc.Peers.NameOf)
 }
@@ -142,9 +149,14 @@ func (svc *Service) Apply(ctx context.Context, m Manifest, names Names, dry bool
 		}
 		changes = append(changes, s.change)
 	}
+	if dry {
+		if p.placed, err = p.wouldPlace(ctx); err != nil {
+			return Result{}, err
+		}
+	}
 	unmatched, err := p.unmatched(p.policies, dry)
 	if err != nil {
 		return Result{}, &PartialError{Done: len(changes), Err: err}
 	}
-	return Result{Changes: changes, Strangers: p.strangers, Unmatched: unmatched, Absent: p.absent, Loss: account}, nil
+	return Result{Changes: changes, Strangers: p.strangers, Unmatched: unmatched, Absent: p.absent, Placed: p.placed, Loss: account}, nil
 }

@@ -112,16 +112,18 @@ func (p *planner) addHolderStep(ctx context.Context, h holder, action HolderActi
 	})
 }
 
-func (svc *Service) changeHolder(ctx context.Context, c HolderChange) (err error) {
+func (p *planner) changeHolder(ctx context.Context, c HolderChange) (err error) {
+	var trusted policy.TrustChange
 	switch c.Action {
 	case GiveTrust:
-		_, err = svc.Policies.SetTrust(ctx, c.Appliance, state.TrustGiven, false)
+		trusted, err = p.Policies.SetTrust(ctx, c.Appliance, state.TrustGiven, false)
 	case WithdrawTrust:
-		_, err = svc.Policies.SetTrust(ctx, c.Appliance, state.TrustWithdrawn, false)
+		trusted, err = p.Policies.SetTrust(ctx, c.Appliance, state.TrustWithdrawn, false)
 	case StartDrain, EndDrain:
-		_, err = svc.Policies.Drain(ctx, c.Appliance, certs.ID{}, c.Action == StartDrain, false)
+		_, err = p.Policies.Drain(ctx, c.Appliance, certs.ID{}, c.Action == StartDrain, false)
 	case MarkRecovered:
-		err = svc.Policies.MarkNamedByRecovery(ctx, c.Appliance)
+		err = p.Policies.MarkNamedByRecovery(ctx, c.Appliance)
 	}
+	p.placed = append(p.placed, trusted.Placed...)
 	return err
 }

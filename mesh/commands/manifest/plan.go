@@ -49,7 +49,8 @@ type planner struct {
 	policies   []Policy // see withTablesFor
 	exceptions []Exception
 
-	options optionValues // in the order of names.Options
+	options optionValues    // in the order of names.Options
+	placed  []policy.Placed // by the steps that have been executed
 	absent  []Options
 
 	unconfirmed []certs.ID // the [[appliance]] tables with the key recovered
@@ -113,6 +114,27 @@ func (p *planner) edits() []snapshots.Edit {
 		edits = append(edits, s.edits...)
 	}
 	return snapshots.MergeEdits(edits)
+}
+
+// wouldPlace returns the copies that the planned steps make the policies add.
+func (p *planner) wouldPlace(ctx context.Context) ([]policy.Placed, error) {
+	intent := policy.Intent{Trust: map[certs.ID]state.Trust{}}
+	for _, s := range p.steps {
+		switch c := s.change; {
+		case c.Policy != nil:
+			intent.Policies = append(intent.Policies, c.Policy.Change)
+		case c.Task != nil && c.Task.Added:
+			intent.Tasks = append(intent.Tasks, c.Task.New)
+		case c.Holder != nil && c.Holder.Action == GiveTrust:
+			intent.Trust[c.Holder.Appliance] = state.TrustGiven
+		case c.Holder != nil && c.Holder.Action == WithdrawTrust:
+			intent.Trust[c.Holder.Appliance] = state.TrustWithdrawn
+		}
+	}
+	if len(intent.Policies)+len(intent.Trust) == 0 {
+		return nil, nil
+	}
+	return p.Policies.WouldPlace(ctx, intent)
 }
 
 // readState reads once what all tables are compared with.
@@ -243,7 +265,8 @@ func (p *planner) planPolicy(ctx context.Context, table Policy, exists bool) (st
 		claims:    []claim{{kind: "policy", name: req.Name}},
 		unchanged: would.Unchanged, change: Change{Policy: &PolicyChange{Change: would, Request: req, Added: !exists}}, edits: would.Edits,
 		execute: func() error {
-			_, err := set(ctx, req, false)
+			done, err := set(ctx, req, false)
+			p.placed = append(p.placed, done.Placed...)
 			return err
 		},
 	}, nil

@@ -84,6 +84,9 @@ func (svc *Service) giveUp(ctx context.Context, r records, lost leaving, g Given
 		return nil
 	}
 	defer svc.Store.FlushMirror()
+	if err := svc.Store.Update(func(tx *state.Tx) error { return r.rememberSettings(tx, lost) }); err != nil {
+		return fmt.Errorf("store the settings of the place: %w", err)
+	}
 	if err := svc.archiveAll(g.Archived, false); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/certs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -62,4 +63,31 @@ func (p *Preview) Set(ctx context.Context, req Request) (Change, error) {
 	r.policies = []state.Policy{stored}
 	r.tasks = slices.Clone(p.tasks[req.Name])
 	return p.svc.storeEdit(ctx, &r, req, true)
+}
+
+// Intent is what a document is about to change besides settings.
+type Intent struct {
+	Policies []Change
+	Tasks    []state.Task // to add
+	Trust    map[certs.ID]state.Trust
+}
+
+// WouldPlace returns the copies that the policies add once an intent has been carried out.
+func (svc *Service) WouldPlace(ctx context.Context, intent Intent) ([]Placed, error) {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	for _, c := range intent.Policies {
+		r.policies = append(slices.DeleteFunc(r.policies, func(p state.Policy) bool { return p.Name == c.Name }), c.Policy)
+		r.tasks = slices.DeleteFunc(r.tasks, func(t state.Task) bool { return slices.Contains(c.Archived, t.Name) })
+	}
+	r.tasks = append(r.tasks, intent.Tasks...)
+	for id, trust := range intent.Trust {
+		if err := svc.changePeer(&r, id, true, func(p *state.Peer) { p.Trust = trust }); err != nil {
+			return nil, err
+		}
+	}
+	return placed(svc.reconcile(ctx, r, true)), nil
 }

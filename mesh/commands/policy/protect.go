@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // The names of the policies that Protect creates and extends by default.
@@ -64,6 +65,10 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 		return Protected{}, err
 	}
 	defer done()
+	req, isReturning, err := svc.withFormerSettings(r, req)
+	if err != nil {
+		return Protected{}, err
+	}
 	req.Targets = withPools(req, r.tasks)
 	r.plannedPools = req.PlannedPools
 	r.remeasure = true
@@ -83,7 +88,10 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 		return Protected{}, err
 	}
 	result.Unchanged = result.Unchanged && !coversMore
-	return result, nil
+	if !isReturning {
+		return result, nil
+	}
+	return result, svc.Store.Change(dry, func(tx *state.Tx) error { return tx.SetFormerSettings(req.Targets[0], task.Layer{}) })
 }
 
 // protectWithPolicy adds or edits the one policy that fits a request best.

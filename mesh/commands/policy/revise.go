@@ -76,10 +76,11 @@ func (r records) planTask(d draft, t state.Task) (tasks.Revision, error) {
 		revision.Takes(effective.Outcome{Settings: outcome.Continuing(t)})
 		return revision, nil
 	}
+	followed := outcome.Settings
 	if outcome.Settings, err = withExceptions(t, outcome.Settings, d.exceptions); err != nil {
 		return tasks.Revision{}, err
 	}
-	outcome.Kept = seq.Filter(outcome.Kept, func(s setting.Setting) bool { return !s.Equal(outcome.Settings.Settings, outcome.Wanted) })
+	outcome.Kept = seq.Filter(outcome.Kept, func(s setting.Setting) bool { return s.Equal(outcome.Settings.Settings, followed.Settings) })
 	revision.Takes(outcome)
 	return revision, setting.CheckPlace(revision.Settings, t.TargetPool)
 }

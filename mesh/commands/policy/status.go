@@ -9,6 +9,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
+	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
 )
@@ -49,6 +50,12 @@ func (svc *Service) status(r records, p state.Policy, result placement.Result) S
 		Policy: p, Holders: svc.holdersOf(r, p), Deviations: r.deviations(p),
 		Goals:   seq.Filter(result.Goals, func(g placement.Goal) bool { return g.Policy == p.Name }),
 		Skipped: seq.Filter(result.Skipped, func(s placement.Skipped) bool { return s.Policy == p.Name }),
+	}
+	for _, c := range result.Changes {
+		added := state.Task{Target: c.Task.Target, TargetPool: c.Task.TargetPool}
+		if own := r.places[added.Place()]; c.Action == placement.Add && c.Task.Policy == p.Name && own.Keys != 0 {
+			status.Deviations = append(status.Deviations, Deviation{added, effective.New(p.Settings, own)})
+		}
 	}
 	for _, pattern := range result.Unmatched {
 		if pattern.Policy == p.Name {

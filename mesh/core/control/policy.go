@@ -216,5 +216,6 @@ type Applied struct {
 	Changes  []Fact   `json:"changes"`
 	Warnings []string `json:"warnings,omitempty"`
 
+	Placed  []Placement    `json:"placed,omitempty"` // the copies that policies add
 	History *HistoryChange `json:"history,omitempty"`
 }

@@ -77,7 +77,7 @@ func (svc *Service) settingsChange(c *loss.Change, reaches map[task.Settings]flo
 	if c == nil {
 		return nil
 	}
-	for _, settings := range []task.Settings{c.Before, c.After} {
+	for _, settings := range []task.Settings{c.Before, c.After, c.Wanted} {
 		if _, isKnown := reaches[settings]; !isKnown {
 			reach, _ := svc.Reach(settings) // a task without a target has none
 			reaches[settings] = reach.Seconds()
@@ -89,6 +89,10 @@ func (svc *Service) settingsChange(c *loss.Change, reaches map[task.Settings]flo
 	}
 	var flags []string
 	for _, s := range c.Kept {
+		// Some of its own rules remain beside the wanted ones, but its history is no longer than those.
+		if s.Key == task.KeyKeepTarget && !s.Equal(c.Before, c.After) && reaches[c.After] <= reaches[c.Wanted] {
+			continue
+		}
 		shown.Kept = append(shown.Kept, s.Name)
 		flags = append(flags, s.Input(c.Wanted).Flags(c.Wanted)...)
 	}

@@ -36,9 +36,9 @@ func (s Style) EditedHistory(h *control.HistoryChange) (facts []control.Fact) {
 
 // placeChanges is the part of a HistoryChange that concerns one place.
 type placeChanges struct {
-	place   string
-	changes []sharePlace
-	isAlone bool // the command concerns only one share
+	place       string
+	changes     []sharePlace
+	namesShares bool // the command concerns only one share, or others than those in this place
 }
 
 type sharePlace struct {
@@ -64,7 +64,11 @@ func byPlace(h *control.HistoryChange) (places []placeChanges) {
 		}
 	}
 	for i := range places {
-		places[i].isAlone = len(wholes) == 1
+		here := map[string]bool{}
+		for _, c := range places[i].changes {
+			here[c.whole] = true
+		}
+		places[i].namesShares = len(wholes) == 1 || len(here) < len(wholes)
 	}
 	slices.SortStableFunc(places, func(a, b placeChanges) int { return seq.TrueFirst(len(a.edits()) > 0, len(b.edits()) > 0) })
 	return places
@@ -90,7 +94,7 @@ func (s Style) changedSettings(at placeChanges) []string {
 	}
 	slices.SortStableFunc(texts, func(a, b string) int { return len(shares[b]) - len(shares[a]) })
 	for i, text := range texts {
-		if i > 0 || at.isAlone {
+		if i > 0 || at.namesShares {
 			texts[i] = "For " + firstNames(shares[text]) + ": " + text
 		}
 	}
@@ -98,9 +102,8 @@ func (s Style) changedSettings(at placeChanges) []string {
 }
 
 func (s Style) settingSentences(c control.SettingsChange, isLocalOnly bool) (sentences []string) {
-	changed := seq.Filter(setting.Changed(c.Before, c.After), func(one setting.Setting) bool { return !slices.Contains(c.Kept, one.Name) })
 	mayThinMore := false
-	for _, one := range changed {
+	for _, one := range setting.Changed(c.Before, c.After) {
 		change := one.Change(c.Before, c.After, s.Units)
 		switch {
 		case one.Name == setting.KeepThere:
@@ -183,7 +186,7 @@ func keptSettings(at placeChanges) (sentences []string) {
 		}
 	}
 	if more := len(keepers) - maxHistoryLines; more > 0 {
-		sentences = append(sentences, "So do "+quantity.Count(int64(more), "more share")+".")
+		sentences = append(sentences, "The same holds for "+quantity.Count(int64(more), "more share")+".")
 	}
 	return sentences
 }

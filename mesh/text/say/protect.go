@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -26,6 +27,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
 		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
 	}
+	facts = append(facts, s.placeExceptions(p.PolicyChange)...)
 	facts = append(facts, historyFacts(p)...)
 	if s.Owner != "" && p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
 		facts = append(facts, control.Fact{Name: "note", Text: "--every 1h is usual for a vault, because a provider may bill each copy"})
@@ -64,6 +66,14 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		facts = append(facts, control.Fact{Name: "warning", Text: text})
 	}
 	return s.forOwner(facts, p.History)
+}
+
+// placeExceptions lists the own settings of the places that get new copies.
+func (s Style) placeExceptions(c control.PolicyChange) []control.Fact {
+	c.Policy.Exceptions = seq.Filter(c.Policy.Exceptions, func(e control.Exception) bool {
+		return e.Task == "" && slices.ContainsFunc(c.Placed, func(p control.Placement) bool { return p.Target == e.Place })
+	})
+	return s.Exceptions(c.Policy)
 }
 
 // OnlyEditsCopies reports whether p adds nothing, and changes the settings of existing copies. A description of the policy would
@@ -107,6 +117,14 @@ func ProtectHints(unused []control.Destination) (hints []string) {
 		hints = append(hints, hint)
 	}
 	return hints
+}
+
+// NewCopies lists the copies that a change adds, or sums them up if they are many.
+func (s Style) NewCopies(list []control.Placement) []control.Fact {
+	if len(list) > maxListedCopies {
+		return s.placementTotals(list)
+	}
+	return s.placements(list)
 }
 
 // placementTotals sums up the new copies in each place.

@@ -1,5 +1,7 @@
 package state
 
+import "btrmesh/state/task"
+
 // A policy ends with its last place, but the shares that the owner has left out of it must not be sent to the next one.
 // Its exclusions are therefore stored on their own, as a Policy that has nothing else, until another policy takes them over.
 
@@ -23,4 +25,15 @@ func (tx *Tx) DropFormerExclusions() error {
 		}
 	}
 	return nil
+}
+
+// FormerSettings returns the settings that a pool or vault had when the owner removed it, if any.
+func (tx *Tx) FormerSettings(id PolicyTarget) (task.Layer, error) {
+	place, _, err := get[Place](tx, keyOf(kindFormerPlace, id.Appliance[:], []byte(id.Pool)))
+	return place.Settings, err
+}
+
+// SetFormerSettings replaces the result of FormerSettings.
+func (tx *Tx) SetFormerSettings(id PolicyTarget, settings task.Layer) error {
+	return tx.putPlace(kindFormerPlace, id, settings)
 }
