@@ -217,6 +217,21 @@ func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 }
 
 //test:full
+func TestReplacedShare_ItsExclusionSparesTheSuccessor(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	a.Must("protect")
+	a.Must("sync")
+	a.InPool("mv photos photos-old; btrfs subvolume snapshot photos-old photos")
+	a.Must("sync")
+	a.Must("protect", "--exclude", "photos-old")
+	excluded := lab.Items[control.Policy](a, "policy", "list")[0].Exclude
+	if tasks := lab.Items[control.Task](a, "task", "list"); len(excluded) != 1 || len(tasks) != 1 || !tasks[0].Enabled {
+		t.Errorf("the policy excludes %q, and the tasks are %+v", excluded, tasks)
+	}
+}
+
+//test:full
 func TestFailover_ReportsTheMountOfAnEarlierOne(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)

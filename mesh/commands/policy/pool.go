@@ -216,6 +216,7 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		share.Original = h.names[s.original]
 		if share.ByProduct == placement.MovedAside {
 			share.Successor = h.names[s.UUID]
+			share.ID = cmp.Or(ids[s.UUID], shares.IDAside(s.UUID))
 		}
 		for _, held := range inv.CopiesOf(s.UUID) {
 			if held.State == inventory.Intact {

@@ -134,9 +134,9 @@ func (f follower) followSelection(p state.Policy) state.Policy {
 	return p
 }
 
-// shareWith returns the share that has an ID now. A subvolume that a swap has moved aside does not count.
+// shareWith returns the share that has an ID now. A subvolume that a swap has moved aside has got a new one.
 func (f follower) shareWith(id btrfs.UUID) (Share, bool) {
-	i := slices.IndexFunc(f.Shares, func(s Share) bool { return s.ID == id && s.ByProduct != MovedAside })
+	i := slices.IndexFunc(f.Shares, func(s Share) bool { return s.ID == id })
 	if i < 0 {
 		i = slices.IndexFunc(f.Shares, func(s Share) bool { return s.UUID == id && s.ByProduct != MovedAside })
 	}

@@ -180,10 +180,15 @@ func chooseID(tx *state.Tx, subvolume, inPool btrfs.UUID) (btrfs.UUID, error) {
 		return btrfs.UUID{}, fmt.Errorf("read share records: %w", err)
 	}
 	if slices.ContainsFunc(others, func(s state.Share) bool { return slices.Contains(s.Former, subvolume) }) {
-		sum := sha256.Sum256(subvolume[:])
-		return btrfs.UUID(sum[:]), nil
+		return IDAside(subvolume), nil
 	}
 	return inPool, nil
+}
+
+// IDAside returns the ID of a subvolume that a swap has moved aside. Its UUID may be the ID of the share that it has left.
+func IDAside(subvolume btrfs.UUID) btrfs.UUID {
+	sum := sha256.Sum256(subvolume[:])
+	return btrfs.UUID(sum[:])
 }
 
 // Succeed records that the share of an attached task has replaced that of old, whose place the task takes. isSame
