@@ -100,7 +100,7 @@ func TestAlert_OutlastsTheRenamingOfItsMember(t *testing.T) {
 		task := m.A.Add("photos", m.B, 86400)
 		m.A.WantSynced()
 		m.B.Halt()
-		m.A.Remove(m.B)
+		m.A.RemoveFromMesh(m.B)
 		m.WantAlerts(10*time.Minute, "nas-a critical task.peer_removed", "nas-c critical share.no_copy")
 
 		successor := m.Build("nas-b", m.NewIdentity(), m.NewSocket(0, 9))

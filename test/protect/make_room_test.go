@@ -22,7 +22,8 @@ func TestFullPlace_MakeRoomShowsTheMeasuredResult(t *testing.T) {
 			t.Fatalf("the overview lacks the button: %s", meshtest.Text(t, overview))
 		}
 		form := owner.OpenForm(html.UnescapeString(button[1]))
-		if !slices.Equal(form.Open, []string{"when-full", "keep-at-least"}) || len(form.Values) > 3 {
+		const hiddenFields = 2 // the values that the form showed, and the token against double clicks
+		if !slices.Equal(form.Open, []string{"when-full", "keep-at-least"}) || len(form.Values) > 3+hiddenFields {
 			t.Errorf("the form has %v", form.Values)
 		}
 		wantWords(t, form.Text, "Enough room Yes", "the next run deletes 1 snapshot and 1 of nested", "which makes room.")

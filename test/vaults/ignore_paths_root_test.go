@@ -38,7 +38,13 @@ func (a ignoring) makeFiles(names ...string) {
 // ignore protects all shares with exactly some patterns, and returns the output.
 func (a ignoring) ignore(patterns ...string) string {
 	a.T.Helper()
-	args := []string{"protect", "--to", "box", "--every", "1h", "--keep-source", "1", "--yes", "--ignore", "off"}
+	return a.addPatterns(append([]string{"off"}, patterns...)...)
+}
+
+// addPatterns is like ignore, but keeps the earlier patterns. Releases up to 1.3.0 replace them.
+func (a ignoring) addPatterns(patterns ...string) string {
+	a.T.Helper()
+	args := []string{"protect", "--to", "box", "--every", "1h", "--keep-source", "1", "--yes"}
 	for _, pattern := range patterns {
 		args = append(args, "--ignore", pattern)
 	}
@@ -220,10 +226,10 @@ func TestIgnorePaths_StoredPatternsKeepTheirMeaning(t *testing.T) {
 	tank := a.Pool.Path()
 	a.makeFiles("data/cache/x", "data/docker/x", "data/named/x", "data/keep.iso", "data/big.iso")
 	stored := []string{"data/named", tank + "/*/docker", tank + "/data/cache", "*.iso", "!keep.iso"}
-	a.ignore(stored...)
+	a.addPatterns(stored...)
 	a.Must("sync")
 	a.Upgrade()
-	a.ignore(stored...)
+	a.addPatterns(stored...)
 	a.Must("apply", a.saveExport(), "--yes")
 	a.makeFiles("data/new")
 	a.wantStored("data", "docker/x", "keep.iso", "named/x", "new")
