@@ -45,6 +45,9 @@ func (s *sim) setUp() {
 
 // protectAll replicates all shares of the episode's appliance.
 func (s *sim) protectAll(byPolicy bool) {
+	if byPolicy {
+		s.trustGrantors()
+	}
 	if byPolicy && s.at.policy == nil && s.oneIn(2) {
 		s.must(s.run(s.at, "protect"))
 		return
@@ -56,6 +59,13 @@ func (s *sim) protectAll(byPolicy bool) {
 	to, _ := pick(s, s.grantors(s.at))
 	for _, share := range s.disks.shares(s.at) {
 		s.must(s.run(s.at, addTaskCommand(share.Path, place{to, Pool})...))
+	}
+}
+
+// trustGrantors lets the policies of the episode's appliance choose the appliances that grant it a pool.
+func (s *sim) trustGrantors() {
+	for _, n := range s.grantors(s.at) {
+		s.must(s.run(s.at, "appliance", "trust", n.Name()))
 	}
 }
 
@@ -122,6 +132,7 @@ func (s *sim) addSecondCopy() bool {
 	if s.at.policy == nil || len(s.grantors(s.at)) < 2 {
 		return false
 	}
+	s.trustGrantors()
 	s.must(s.run(s.at, "policy", "edit", policyName, "--copies", "2"))
 	return true
 }
