@@ -31,7 +31,7 @@ func destinations(places []pools.View, disks []btrfs.FileSystem, hasShares bool,
 	var vaults, btrfsDisks, otherDisks []control.Destination
 	for _, v := range places {
 		isSystem := slices.ContainsFunc(disks, func(d btrfs.FileSystem) bool { return d.Path == v.Path && d.IsSystem })
-		hasVault := slices.ContainsFunc(places, func(other pools.View) bool { return other.IsVault() && other.StoredOn == v.UUID })
+		hasVault := slices.ContainsFunc(places, func(other pools.View) bool { return !other.StoredOn.IsZero() && other.StoredOn == v.UUID })
 		switch name, isVault := model.VaultOf(v.Name); {
 		case !v.IsOpen() || isUsed(v.Name):
 		case isVault:
