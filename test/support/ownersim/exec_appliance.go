@@ -30,6 +30,7 @@ func (s *sim) execAppliance(ctx context.Context, c command) error {
 		n.serviceOff = c.verb == "service off"
 		return errorOf(call(ctx, n, control.RouteService, "", control.SetService{On: !n.serviceOff}))
 	case "appliance remove":
+		s.endTasksTo(n, c.object) //nolint:contextcheck // the oracle must outlive a command that is cut short
 		return errorOf(call(ctx, n, control.RouteApplianceRemove, c.object, control.RemoveAppliance{Lost: c.lost}))
 	case "appliance replace":
 		return s.execReplace(ctx, c)
@@ -205,4 +206,14 @@ func (s *sim) dismissNotices() bool {
 		s.must(errorOf(call(s.t.Context(), s.at, control.RouteNoticeDismiss, "", req)))
 	}
 	return len(notices) > 0
+}
+
+// endTasksTo notes that the removal of a place also archives the tasks that the owner has added for it.
+func (s *sim) endTasksTo(n *node, target string) {
+	for _, t := range s.listTasks(n) {
+		if want, isKnown := n.tasks[t.Name]; isKnown && t.Target == target {
+			want.byHand = false
+			n.tasks[t.Name] = want
+		}
+	}
 }
