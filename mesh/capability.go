@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 )
 
@@ -44,10 +45,7 @@ func Limitations() ([]control.Condition, error) {
 	}
 	return append(warnings, control.Condition{
 		Code: "daemon.capability", Level: control.Degraded, Text: strings.Join(problems, " "),
-		Hints: []string{
-			"sudo systemctl edit btrmesh, [Service], CapabilityBoundingSet=" + strings.Join(missing, " "),
-			"in a container: --cap-add " + strings.Join(missing, " --cap-add "),
-		},
+		Hints: hint.List{hint.PermitDaemon.For(missing...)},
 	}), nil
 }
 
@@ -86,6 +84,6 @@ func oldKernel(release string) []control.Condition {
 		Code: "kernel.old", Level: control.Degraded,
 		Text: fmt.Sprintf("Linux %s is not supported; btrmesh requires 6.1 or later. "+
 			"Replication may fail or produce replicas that differ from their source.", release),
-		Hints: []string{"upgrade the system, or install a newer kernel on it: Debian 12 has 6.1"},
+		Hints: hint.List{hint.Say("upgrade the system, or install a newer kernel on it: Debian 12 has 6.1")},
 	}}
 }

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -53,7 +53,7 @@ func (n *Node) configConditions() (list []control.Condition) {
 		list = append(list, control.Condition{
 			Code: "hook.idle", Subject: path, Level: control.Note,
 			Text:  path + " never runs: a hook's name must start with its event, such as before-snapshot.",
-			Hints: []string{shell.Command("sudo mv %s %s", path, filepath.Join(n.hooks.Dir, "before-snapshot-"+name))},
+			Hints: hint.List{hint.Shell("sudo mv %s %s", path, filepath.Join(n.hooks.Dir, "before-snapshot-"+name))},
 		})
 	}
 	return list

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/api/metrics"
 	"btrmesh/mesh/core/control"
@@ -17,14 +18,14 @@ func (n *Node) testAlerts(ctx context.Context, _ control.None) ([]string, error)
 	case err != nil:
 		failure = problem.Errorf(problem.CodeInternal, "the test alert failed: %v.", err)
 	case len(delivered) == 0:
-		return nil, problem.Usage("no alerts are configured.").Hint("sudo btrmesh alert add ntfy")
+		return nil, problem.Usage("no alerts are configured.").Hint(hint.AlertAdd.For("ntfy"))
 	default:
 		return delivered, nil
 	}
 	if len(delivered) > 0 {
 		failure = failure.Fact("it was sent by %s", strings.Join(delivered, ", "))
 	}
-	failure.Hints = []string{"btrmesh alert list", "after editing [alerts] in the configuration file: sudo systemctl reload btrmesh"}
+	failure.Hints = hint.List{hint.AlertList, hint.ReloadDaemon.Intro("after editing [alerts] in the configuration file")}
 	return nil, failure
 }
 

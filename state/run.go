@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/state/task"
 )
 
@@ -61,6 +62,8 @@ type Run struct {
 	// Code and Args describe a failure as a CLI error code and the arguments of its message.
 	Code string            `cbor:"20,keyasint,omitzero"`
 	Args map[string]string `cbor:"40,keyasint,omitzero"`
+
+	Advice hint.List `cbor:"151,keyasint,omitzero"` // the hints that Code and Args do not imply
 
 	// Skipped is set if the run failed to send an earlier snapshot, and the next one sends the current state instead.
 	Skipped bool `cbor:"150,keyasint,omitzero"`

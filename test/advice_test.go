@@ -39,8 +39,9 @@ func (r rule) violations(t *testing.T, config types.Config, files *token.FileSet
 func (r rule) enforce(t *testing.T, isOwner func(pkg string) bool, problem string, samples map[string]bool) {
 	t.Helper()
 	const header = `package reader
+		import "btrmesh/internal/hint"
 		import ("btrmesh/mesh/core/control"; "btrmesh/mesh/facts/inventory"; "btrmesh/mesh/facts/loss"; "btrmesh/state/task")
-		func read(reported inventory.Task, shown control.Task, stored task.Phase, verb string, account loss.Account) {`
+		func read(reported inventory.Task, shown control.Task, stored task.Phase, verb string, account loss.Account, next hint.Hint) {`
 	files := token.NewFileSet()
 	config := types.Config{Importer: exportData(t, files)}
 	for sample, isBroken := range samples {
@@ -62,34 +63,48 @@ func (r rule) enforce(t *testing.T, isOwner func(pkg string) bool, problem strin
 	}
 }
 
-// recoveryCommand also matches a command line that takes its verb from a variable.
-var recoveryCommand = regexp.MustCompile(
-	`btrmesh (recover|rollback|failover|handover|failback|pool adopt|appliance replace)\b|sudo btrmesh (%|$)`)
+// commandLine matches a command of btrmesh or of its service.
+var commandLine = regexp.MustCompile(`sudo btrmesh\b|(systemctl|journalctl) [\w -]*btrmesh`)
 
-func spellsRecoveryCommand(node ast.Node, info *types.Info) (isBroken, descends bool) {
+func spellsCommand(node ast.Node, info *types.Info) (isBroken, descends bool) {
 	e, isExpr := node.(ast.Expr)
 	if !isExpr {
 		return false, true
 	}
-	if call, isCall := e.(*ast.CallExpr); isCall && types.ExprString(call.Fun) == "strings.Contains" { // it reads a hint
-		return false, false
-	}
 	typed := info.Types[e]
 	if typed.Value != nil && typed.Value.Kind() == constant.String {
-		return recoveryCommand.MatchString(constant.StringVal(typed.Value)), false
+		return commandLine.MatchString(constant.StringVal(typed.Value)), false
 	}
 	isHelp := typed.Type != nil && typed.Type.String() == "reader.commandDoc" // the manual of a command is no hint
 	return false, !isHelp
 }
 
 //test:full
-func TestLayers_OnePackageWritesRecoveryHints(t *testing.T) {
-	isOwner := func(pkg string) bool { return pkg == "internal/step" }
-	rule(spellsRecoveryCommand).enforce(t, isOwner, "spells out a command; use package advice or step", map[string]bool{
+func TestLayers_OnlyHintsSpellOutCommands(t *testing.T) {
+	isOwner := func(pkg string) bool { return pkg == "internal/hint" || pkg == "cmd/btrmesh/demo" }
+	rule(spellsCommand).enforce(t, isOwner, "spells out a command; use package hint", map[string]bool{
 		`_ = "then: sudo btrmesh pool adopt tank"`: true,
-		`_ = "btrmesh " + control.KindFailback`:    true,
 		`_ = "sudo btrmesh " + verb`:               true,
-		`_ = "sudo btrmesh task handover x"`:       false,
+		`_ = "sudo systemctl restart btrmesh"`:     true,
+		`_ = hint.Sync`:                            false,
+	})
+}
+
+// buildsRecoveryHint finds a method call on a command that recovers or moves shares. Using one as a pattern is allowed.
+func buildsRecoveryHint(node ast.Node, _ *types.Info) (isBroken, descends bool) {
+	commands := []string{
+		"hint.Recover", "hint.Rollback", "hint.Failover", "hint.Handover", "hint.Failback", "hint.PoolAdopt", "hint.ApplianceReplace",
+	}
+	method, isSelector := node.(*ast.SelectorExpr)
+	return isSelector && slices.Contains(commands, types.ExprString(method.X)), true
+}
+
+//test:full
+func TestLayers_OnePackageWritesRecoveryHints(t *testing.T) {
+	isOwner := func(pkg string) bool { return pkg == "internal/step" || pkg == "mesh/web/remedy" }
+	rule(buildsRecoveryHint).enforce(t, isOwner, "builds a step; use package advice or step", map[string]bool{
+		`_ = hint.PoolAdopt.For(verb)`:    true,
+		`_ = hint.Sync.Is(hint.Failback)`: false,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
@@ -139,9 +140,9 @@ func runAlertAdd(s *session) error {
 			return []string{"✓ the channel " + c.Channel.Name + " already has these settings."}
 		}
 		if c.Channel.Report != "" {
-			return []string{"✓ " + reportLine(c.Channel) + " To see one now: sudo btrmesh alert test --report"}
+			return []string{"✓ " + reportLine(c.Channel) + " To see one now: " + hint.AlertTest.Switch("--report").String()}
 		}
-		return []string{"✓ added the channel " + c.Channel.Name + ". To try it: sudo btrmesh alert test"}
+		return []string{"✓ added the channel " + c.Channel.Name + ". To try it: " + hint.AlertTest.String()}
 	})
 }
 
@@ -176,7 +177,7 @@ func runAlertList(s *session) error {
 	channels := newTable([]string{"NAME", "KIND", "ORIGIN", "~PROBLEM"}, a.Value.Channels, func(c control.AlertChannel) row {
 		return row{false, []cell{textCell(c.Name), textCell(c.Kind), textCell(c.Origin), textCell(c.Problem)}}
 	})
-	const none = "No alert channel is set up. To add one: sudo btrmesh alert add ntfy"
+	none := "No alert channel is set up. To add one: " + hint.AlertAdd.For("ntfy").String()
 	reported := seq.Filter(a.Value.Channels, func(c control.AlertChannel) bool { return c.Report != "" })
 	return s.list(a.Head, a.Raw, channels, none, append(each(a.Value.Snoozes, s.snoozeLine), each(reported, reportLine)...)...)
 }

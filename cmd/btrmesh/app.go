@@ -281,5 +281,5 @@ func globalFlags() []cli.Flag {
 // withUsage adds the syntax of the current command to a usage error.
 func withUsage(c *cli.Context, e *problem.Error) *problem.Error {
 	form := strings.TrimSpace(c.Command.HelpName + " " + c.Command.ArgsUsage)
-	return e.Fact("usage: %s [FLAGS]", form).Hint(c.Command.HelpName + " --help")
+	return e.Fact("usage: %s [FLAGS]", form).Hint(helpHint(c))
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -144,7 +144,7 @@ func runApplianceList(s *session) error {
 		titles = titles[:9]
 	}
 	return list(s, control.RouteAppliances, control.AppliancesRequest{All: s.has(flagAll)},
-		"No appliance is known. Pair one: sudo btrmesh pair invite", titles,
+		hint.PairInvite.Intro("No appliance is known. Pair one").String(), titles,
 		func(a control.Appliance) row {
 			return row{a.Self, []cell{
 				textCell(a.Name), coloured(a.State, a.State), textCell(say.Address(a)), shortID(a.ID),
@@ -192,7 +192,7 @@ func runApplianceShow(s *session) error {
 		}
 		if len(a.AddTasks) > 0 {
 			lines = append(lines, "To recreate its tasks that target this appliance, run on its replacement:")
-			lines = append(lines, each(a.AddTasks, func(command string) string { return "  " + command })...)
+			lines = append(lines, each(a.AddTasks.Strings(), func(command string) string { return "  " + command })...)
 		}
 		sends, receives := quantity.Count(a.Sends, "task"), quantity.Count(a.Receives, "replica")
 		switch {
@@ -249,7 +249,7 @@ func runApplianceLanes(s *session) error {
 		}
 		return []string{
 			"✓ data to " + c.Appliance + " will use only " + c.Lanes + ", starting with the next run.",
-			shell.Command("  Undo: sudo btrmesh appliance lanes %s auto", c.Appliance),
+			"  " + hint.ApplianceLanes.For(c.Appliance, "auto").Intro("Undo").String(),
 		}
 	})
 }
@@ -301,7 +301,7 @@ func runApplianceRemove(s *session) error {
 		if c.Self {
 			return lines
 		}
-		return append(lines, shell.Command("  To override the removal on this appliance only: sudo btrmesh appliance keep %s", c.Appliance))
+		return append(lines, "  "+hint.ApplianceKeep.For(c.Appliance).Intro("To override the removal on this appliance only").String())
 	})
 }
 
@@ -322,7 +322,7 @@ func runApplianceKeep(s *session) error {
 			lines = append(lines, "  The removal by "+strings.Join(c.Decided, ", ")+" is refused here.")
 		}
 		return append(lines,
-			shell.Command("  To keep it on other appliances, run on each: sudo btrmesh appliance keep %s", c.Appliance),
-			shell.Command("  Undo: sudo btrmesh appliance remove %s", c.Appliance))
+			"  "+hint.ApplianceKeep.For(c.Appliance).On("each").Intro("To keep it on other appliances, run").String(),
+			"  "+hint.ApplianceRemove.For(c.Appliance).Intro("Undo").String())
 	})
 }

@@ -13,7 +13,7 @@ func TestAlternatives_NameEachArchivedTask(t *testing.T) {
 		e := problem.Fail(problem.CodeTaskNotFound, "task", "docs", "archived", tasks)
 		hints := withAlternatives(e, strings.Fields("btrmesh task disable docs --release")).Hints
 		for _, name := range tasks {
-			if want := "sudo btrmesh task disable " + name + " --release"; !slices.Contains(hints, want) {
+			if want := "sudo btrmesh task disable " + name + " --release"; !slices.Contains(hints.Strings(), want) {
 				t.Errorf("the hints %q lack %q", hints, want)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/text/say"
 )
@@ -96,7 +97,7 @@ func takeFlag(at *cli.Command, rest []string) (known bool, words int, err error)
 // needsCommand is the action of the root and of groups: reaching it means that
 // a command is missing or unknown.
 func needsCommand(c *cli.Context) error {
-	name, hint := c.Args().First(), c.Command.HelpName+" --help"
+	name, fix := c.Args().First(), helpHint(c)
 	if name == "" {
 		e := problem.Usage("%s needs a command.", c.Command.HelpName)
 		e.Facts = each(c.Command.Subcommands,
@@ -104,7 +105,7 @@ func needsCommand(c *cli.Context) error {
 		if commandPath(c) == "" {
 			e.Facts = rootTopic().groupLines()
 		}
-		return e.Hint(hint)
+		return e.Hint(fix)
 	}
 	if commandPath(c) == "task" && slices.Contains([]string{"remove", "rm", "delete"}, name) {
 		return fail.NoTaskDelete(cmp.Or(c.Args().Get(1), "TASK"))
@@ -114,8 +115,10 @@ func needsCommand(c *cli.Context) error {
 		names = append(names, child.Names()...)
 	}
 	full := strings.TrimSpace(commandPath(c) + " " + name)
-	return fail.UnknownCommand(full, problem.Nearest(name, names), hint)
+	return fail.UnknownCommand(full, problem.Nearest(name, names), fix)
 }
+
+func helpHint(c *cli.Context) hint.Hint { return hint.Line(strings.Fields(commandPath(c))).Help() }
 
 // commandPath is the path of the command without the program, "" for the root.
 func commandPath(c *cli.Context) string {
@@ -125,10 +128,10 @@ func commandPath(c *cli.Context) string {
 // usage converts a parse error of the library to a usage error. For an unknown flag, it suggests the closest
 // one.
 func usage(c *cli.Context, err error, _ bool) error {
-	hint := c.Command.HelpName + " --help"
+	fix := helpHint(c)
 	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
 	if !unknown {
-		return problem.Usage("%v.", err).Hint(hint)
+		return problem.Usage("%v.", err).Hint(fix)
 	}
 	typed := ""
 	for _, word := range lineOf(c) {
@@ -138,5 +141,5 @@ func usage(c *cli.Context, err error, _ bool) error {
 	}
 	names := each(c.Command.Flags, func(f cli.Flag) string { return f.Names()[0] })
 	near := say.Prefixed("--", problem.Nearest(name, names))
-	return fail.UnknownFlag(cmp.Or(commandPath(c), "btrmesh"), typed, near, hint)
+	return fail.UnknownFlag(cmp.Or(commandPath(c), "btrmesh"), typed, near, fix)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -66,10 +67,9 @@ func withAlternatives(e *problem.Error, line []string) *problem.Error {
 		return e
 	}
 	for choice := range strings.SplitSeq(choices, "\n") {
-		words := each(line, shell.Quote)
-		words[0] = "sudo btrmesh"
-		words[at] = shell.Operand(choice)
-		e = e.Hint(strings.Join(words, " "))
+		words := slices.Clone(line)
+		words[at] = shell.WithoutDash(choice)
+		e = e.Hint(hint.Line(words[1:]))
 	}
 	return e
 }

@@ -28,7 +28,7 @@ func TestWithAlternatives_RepeatsTheCommand(t *testing.T) {
 	e := problem.Fail(problem.CodeAmbiguous, "name", "my photos", "kind", "replica", "found", []string{"my photos@a", "my photos@b"})
 	got := withAlternatives(e, []string{"/bin/btrmesh", "replica", "restore", "my photos", "--as", "$x"}).Hints
 	want := []string{"sudo btrmesh replica restore 'my photos@a' --as '$x'", "sudo btrmesh replica restore 'my photos@b' --as '$x'"}
-	if !slices.Equal(got, want) {
+	if !slices.Equal(got.Strings(), want) {
 		t.Errorf("hints: %q", got)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -25,7 +25,7 @@ func runShareConvert(s *session) error {
 			return []string{result}
 		}
 		if !c.HasTask {
-			details = append(details, shell.Command("To protect it: sudo btrmesh protect %s", c.Path))
+			details = append(details, hint.Protect.For(c.Path).Intro("To protect it").String())
 		}
 		return append([]string{"✓ " + result}, details...)
 	})

@@ -16,8 +16,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
@@ -61,7 +61,7 @@ func runDaemon(s *session) error {
 	s.warnUnknownEnv(log)
 	path := s.text(flagConfig)
 	if info, err := os.Stat(path); err == nil && c.Alerts.HasSecrets() && info.Mode()&0o004 != 0 {
-		log.Warn("the file with the alert credentials is readable by all users", "hint", shell.Command("sudo chmod o= %s", path))
+		log.Warn("the file with the alert credentials is readable by all users", "hint", hint.Shell("sudo chmod o= %s", path))
 	}
 	if tz := strings.TrimPrefix(os.Getenv("TZ"), ":"); !filepath.IsAbs(tz) {
 		if _, err := time.LoadLocation(tz); err != nil {
@@ -149,7 +149,7 @@ func (s *session) reload(
 		notice.Store(&control.Condition{
 			Code: "config.not_read", Level: control.Degraded,
 			Text:  "the configuration could not be reloaded, and the next start will fail: " + err.Error(),
-			Hints: []string{"after fixing it: sudo systemctl kill -s HUP btrmesh"},
+			Hints: hint.List{hint.SignalDaemon.Intro("after fixing it")},
 		})
 		log.Error("configuration reload failed, keeping the current settings", "err", err)
 		return
@@ -162,7 +162,7 @@ func (s *session) reload(
 		notice.Store(&control.Condition{
 			Code: "config.changed", Level: control.Note,
 			Text:  "restart btrmesh to apply these configuration changes: " + strings.Join(changed, ", ") + ".",
-			Hints: []string{"sudo systemctl restart btrmesh"},
+			Hints: hint.List{hint.RestartDaemon},
 		})
 		log.Warn("restart btrmesh to apply the changed settings", "settings", changed)
 	}

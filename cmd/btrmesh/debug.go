@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 )
@@ -69,7 +70,7 @@ func (s *session) needRoot() error {
 	if os.Geteuid() == 0 {
 		return nil
 	}
-	return codeNeedsRoot.errorf("%s needs root.", commandPath(s.line)).Hint(withSudo(lineOf(s.line)))
+	return codeNeedsRoot.errorf("%s needs root.", commandPath(s.line)).Hint(hint.Line(lineOf(s.line)[1:]))
 }
 
 // streamSummary describes a transferred stream, for example "full, 1.2 GiB in 8s".

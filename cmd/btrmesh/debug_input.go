@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 // openInput opens the file at path, or stdin if path is empty.
@@ -32,7 +32,7 @@ func (s *session) stdin() (io.ReadCloser, error) {
 	}
 	if term.IsTerminal(int(file.Fd())) {
 		return nil, problem.Usage("cannot read a stream from a terminal.").
-			Hint(shell.Command("sudo btrmesh debug receive %s < FILE", s.arg(0)))
+			Hint(hint.DebugReceive.For(s.arg(0)).Redirected("< FILE"))
 	}
 	return &streamInput{ctx: s.ctx, file: file}, nil
 }

@@ -14,8 +14,8 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/cmd/btrmesh/internal/unpack"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 func debugReceiveCommand() leaf {
@@ -78,7 +78,7 @@ func receiveError(ctx context.Context, err error) error {
 	const discarded = "The incomplete snapshot was discarded."
 	if exists, ok := errors.AsType[*unpack.ExistsError](err); ok {
 		return codeSubvolumeExists.errorf("%s exists already and was left untouched.", exists.Path).
-			Hint(shell.Command("sudo mv -nT %s %s", exists.Path, exists.Path+".old"))
+			Hint(hint.Shell("sudo mv -nT %s %s", exists.Path, exists.Path+".old"))
 	}
 	switch {
 	case err == nil:

@@ -13,8 +13,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 func debugSendCommand() leaf {
@@ -52,7 +52,7 @@ func runDebugSend(s *session) error {
 	}
 	if s.out.terminal && s.text(flagFile) == "" {
 		return problem.Usage("cannot write a stream to a terminal.").
-			Hint(shell.Command("sudo btrmesh debug send %s > FILE", s.arg(0)))
+			Hint(hint.DebugSend.For(s.arg(0)).Redirected("> FILE"))
 	}
 	if err := s.needRoot(); err != nil {
 		return err
@@ -124,7 +124,7 @@ func snapshotAt(path string) (btrfs.UUID, error) {
 	}
 	if !sub.ReadOnly {
 		return btrfs.UUID{}, codeNotReadOnly.errorf("%s is writable; only a read-only snapshot can be sent.", path).
-			Hint(shell.Command("sudo btrfs subvolume snapshot -r %s %s", path, filepath.Clean(path)+".snapshot"))
+			Hint(hint.Shell("sudo btrfs subvolume snapshot -r %s %s", path, filepath.Clean(path)+".snapshot"))
 	}
 	return sub.UUID, nil
 }

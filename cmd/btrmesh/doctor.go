@@ -46,7 +46,7 @@ func runDoctor(s *session) error {
 				}
 				results = append(results, c.Result)
 				lines = append(lines, strings.TrimRight(fmt.Sprintf("%-5s %-12s %s", c.Result, c.Name, c.Text), " "))
-				lines = append(lines, each(c.Fixes, func(fix string) string { return "        fix: " + fix })...)
+				lines = append(lines, each(c.Fixes.Strings(), func(fix string) string { return "        fix: " + fix })...)
 			}
 			return append(lines, say.Tally(len(checks), "check", results))
 		})

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -193,7 +194,7 @@ func (f *fake) doctor(_ context.Context, r control.DoctorRequest) ([]control.Che
 		{
 			Name: "udp-buffers", Result: control.CheckWarn,
 			Text:  "net.core.rmem_max is 212992, below 7340032: slow above 1 Gbit/s.",
-			Fixes: []string{"btrmesh generate sysctl | sudo tee /etc/sysctl.d/60-btrmesh.conf && sudo sysctl --system"},
+			Fixes: hint.Texts("btrmesh generate sysctl | sudo tee /etc/sysctl.d/60-btrmesh.conf && sudo sysctl --system"),
 		},
 	}
 	if r.Appliance != "" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -140,7 +141,7 @@ func (f *fake) status(ctx context.Context, r control.StatusRequest) (control.Sta
 	st.Warnings = []control.Condition{{
 		Code: "appliance.offline", Subject: "nas-c", CanWait: true, Level: control.Degraded,
 		Text:  "nas-c has been offline for 3h12m; photos-nas-c is late (lag 3h40m, frequency 3600s).",
-		Hints: []string{"btrmesh ping nas-c"},
+		Hints: hint.Texts("btrmesh ping nas-c"),
 	}}
 	switch r.Appliance {
 	case "nas-c":

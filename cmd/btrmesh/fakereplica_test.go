@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -64,7 +65,7 @@ func (f *fake) promote(_ context.Context, r control.PromoteReplica) (control.Res
 	if r.DryRun {
 		done.Plan = &control.Plan{Would: "promote photos@nas-a"}
 	} else {
-		done.CopyHint = "sudo btrmesh failover photos --from nas-a"
+		done.CopyHint = hint.Text("sudo btrmesh failover photos --from nas-a")
 	}
 	return done, errorRow(r.Replica)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -20,7 +21,7 @@ func registerSpace(s *control.Server) {
 		problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-c", Reason: "it is offline"})
 		old := control.SpaceOption{
 			Action: "delete_old", FreesBytes: 20 * gib, Text: "9 snapshots of photos@nas-a before 2026-11-02 00:00",
-			Command: "sudo btrmesh snapshot delete photos@nas-a --before 20261102T000000Z",
+			Command: hint.Text("sudo btrmesh snapshot delete photos@nas-a --before 20261102T000000Z"),
 		}
 		share := control.SpaceUse{
 			Name: "photos", Kind: "read_only_share", Snapshots: 2, UsedBytes: 90 * gib, HeldBy: []control.SpaceHold{{Reason: "live", Bytes: 90 * gib}},

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -258,7 +259,7 @@ func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, er
 	case t.State == control.StatePaused:
 		return control.RunStarted{
 			Task: t.Name, Run: runPaused, Waiting: "paused until 22:00",
-			Cure: "sudo btrmesh task edit " + t.Name + " --window off",
+			Cure: hint.Text("sudo btrmesh task edit " + t.Name + " --window off"),
 		}, nil
 	case t.Progress != nil:
 		return control.RunStarted{Task: t.Name, Run: t.Progress.Number, Already: true}, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -29,13 +30,13 @@ func (f *fake) verify(_ context.Context, r control.VerifyReplica, send func(cont
 		o.Error = problem.Fail(problem.CodeReplicaDamaged, "replica", r.Replica, "source", "nas-a", "snapshot",
 			"20261123T101500Z", "count", "2 differences",
 			"found", []string{"disk.img: cannot be read on the target", "notes: permissions"}, "fault",
-			"the replica is damaged in pool tank on this appliance",
-			"cures", []string{"sudo btrfs scrub start /mnt2/tank", "on nas-a: sudo btrmesh task run vm-nas-b --full"})
+			"the replica is damaged in pool tank on this appliance").
+			Hint(hint.Shell("sudo btrfs scrub start", "/mnt2/tank"), hint.TaskRun.For("vm-nas-b").Switch("--full").On("nas-a"))
 		return send(o)
 	}
 	o.Verified = &control.Verification{Snapshots: 2}
 	if r.Replica == "docs@nas-a" {
-		o.Verified.Spoilt = []control.Condition{{Text: "the older snapshot 20261122T101500Z is not as it was received: it is writable. The newest is.", Hints: []string{"when nobody needs it any more: sudo btrfs subvolume delete /mnt2/x"}}}
+		o.Verified.Spoilt = []control.Condition{{Text: "the older snapshot 20261122T101500Z is not as it was received: it is writable. The newest is.", Hints: hint.Texts("when nobody needs it any more: sudo btrfs subvolume delete /mnt2/x")}}
 	}
 	if r.Deep {
 		o.Verified.Compared, o.Verified.ReadBytes = "20261123T101500Z", o.DoneBytes

@@ -13,9 +13,9 @@ import (
 	"btrmesh/files/browse"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -68,9 +68,9 @@ func (s *session) findInShare(req fileapi.FindFiles) error {
 	t := newTable(foundTitles, a.Value.Entries, func(e fileapi.FileEntry) row { return s.entryRow(path.Join(a.Value.Share, e.Path), e) })
 	var notes []string
 	if other := a.Value.Namesake; other != "" {
-		notes = append(notes, shell.Command("To search another share of the same name: sudo btrmesh file find %s %s", other, req.Pattern))
+		notes = append(notes, hint.FileFind.For(other, req.Pattern).Intro("To search another share of the same name").String())
 	} else if len(t.rows) == 0 && s.out.terminal && !s.readsBackup() && !strings.Contains(req.Path, "/") {
-		notes = append(notes, shell.Command("To search all shares for both words: sudo btrmesh file find %s", req.Path+" "+req.Pattern))
+		notes = append(notes, hint.FileFind.For(req.Path+" "+req.Pattern).Intro("To search all shares for both words").String())
 	}
 	return s.listFiles(a.Head, a.Raw, t, noMatches, notes...)
 }

@@ -141,10 +141,10 @@ func restoreNotes(r fileapi.FileRestore) (lines []string) {
 		lines = append(lines, detail("left", say.PathsLeft(r)))
 	}
 	if r.CanRollBack {
-		lines = append(lines, detail("hint", say.RemoveLeft(r)))
+		lines = append(lines, detail("hint", say.RemoveLeft(r).String()))
 	}
 	if r.SavedSnapshot != "" {
-		lines = append(lines, detail("undo", say.UndoRestore(r)))
+		lines = append(lines, detail("undo", say.UndoRestore(r).String()))
 	}
 	return append(lines, each(r.Warnings, func(w string) string { return detail("warning", w) })...)
 }

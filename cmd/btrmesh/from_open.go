@@ -14,9 +14,9 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
 )
@@ -58,7 +58,9 @@ func (s *session) runWithFrom(run func(*session) error) error {
 	}
 	defer s.backup.Close() //nolint:errcheck // opened for reading
 	if e, isExplained := errors.AsType[*problem.Error](err); isExplained {
-		e.Hints = each(e.Hints, s.hintForBackup)
+		for i, h := range e.Hints {
+			e.Hints[i] = s.hintForBackup(h)
+		}
 	}
 	if err == nil && slices.ContainsFunc(s.backup.Gaps, func(gap problem.Silence) bool { return gap.Incomplete }) {
 		return problem.Errorf(problem.CodeRestoreIncomplete, "some snapshots in %s cannot be read, so a newer version may exist.",
@@ -71,27 +73,23 @@ func (s *session) hasVaultSecrets() bool {
 	return s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagCACert) || s.given(flagSSHKey) || s.given(flagHostKey)
 }
 
-var (
-	readsFiles  = regexp.MustCompile(`^sudo btrmesh (restore|file) `)
-	hintComment = regexp.MustCompile(`  # [^']*$`)
-)
+// fileCommands are the commands that can read a backup.
+var fileCommands = hint.List{hint.Restore, hint.FileRestore, hint.FileFind, hint.FileLs, hint.FileVersions}
 
 // hintForBackup makes a hint read the same place as this command.
-func (s *session) hintForBackup(hint string) string {
-	if !readsFiles.MatchString(hint) {
-		return hint
+func (s *session) hintForBackup(h hint.Hint) hint.Hint {
+	if !slices.ContainsFunc(fileCommands, h.Is) {
+		return h
 	}
-	comment := hintComment.FindString(hint)
-	hint = strings.TrimSuffix(hint, comment)
 	for _, flag := range []textFlag{flagFrom, flagFromDisk, flagKeyFile, flagCredentials, flagCACert, flagSSHKey, flagHostKey} {
 		if s.given(flag) {
-			hint += " --" + flag.name() + shell.Command(" %s", s.text(flag))
+			h = h.WithFlags(hint.NewFlag("--"+flag.name(), s.text(flag)))
 		}
 	}
 	if os.Geteuid() != 0 {
-		hint = strings.TrimPrefix(hint, "sudo ")
+		return h.AsUser()
 	}
-	return hint + comment
+	return h
 }
 
 var remoteLocation = regexp.MustCompile(`^[a-z0-9]+:`)
@@ -160,20 +158,23 @@ func (s *session) withVaultsIn(dir string, e *problem.Error) *problem.Error {
 	found, _ := ondisk.Inspect(s.ctx, dir) // e says why dir cannot be used
 	if vaults := found.Dirs(); len(vaults) > 0 {
 		e.Facts = each(vaults, func(vault string) string { return vault + " holds a vault, which --from reads with its recovery key" })
-		e.Hints = each(vaults, s.lineFrom)
+		e.Hints = nil
+		for _, vault := range vaults {
+			e = e.Hint(s.lineFrom(vault))
+		}
 	}
 	return e
 }
 
 // lineFrom returns the typed command for root, with --from location in place of its --from or --from-disk.
-func (s *session) lineFrom(location string) string {
+func (s *session) lineFrom(location string) hint.Hint {
 	line := slices.Clone(lineOf(s.line))
 	i := slices.IndexFunc(line, fromWord.MatchString)
 	end := min(i+2, len(line))
 	if strings.Contains(line[i], "=") {
 		end = i + 1
 	}
-	return withSudo(slices.Replace(line, i, end, "--from", location))
+	return hint.Line(slices.Replace(line, i, end, "--from", location)[1:])
 }
 
 var fromWord = regexp.MustCompile(`^--?from(-disk)?(=|$)`)

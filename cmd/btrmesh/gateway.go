@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -118,7 +118,7 @@ func runGatewayOn(s *session) error {
 	return ask(s, control.RouteGatewaySwitch, req, func(c control.GatewayChange) []string {
 		return []string{
 			"✓ " + s.gatewaySettings(c.Gateways),
-			"  Members of its mesh use it automatically. For any other appliance: sudo btrmesh gateway invite",
+			"  " + hint.GatewayInvite.Intro("Members of its mesh use it automatically. For any other appliance").String(),
 		}
 	})
 }
@@ -134,7 +134,7 @@ func runGatewayInvite(s *session) error {
 	return ask(s, control.RouteGatewayInvite, req, func(i control.GatewayInvite) []string {
 		return []string{
 			fmt.Sprintf("This code admits one appliance as %s, until %s. On that appliance run:", i.Name, s.Day(i.ExpiresAt)), "",
-			shell.Command("    sudo btrmesh gateway use %s --at %s", i.Code, cmp.Or(i.Address, "HOST")), "",
+			"    " + hint.GatewayUse.For(i.Code).With("--at", cmp.Or(i.Address, "HOST")).ForOthers().String(), "",
 			"After --at, give the name or address under which the Internet reaches this gateway.",
 		}
 	})

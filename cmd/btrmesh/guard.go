@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -49,8 +49,8 @@ func runAcknowledge(s *session) error {
 		lines = append(lines, done.Undecided...)
 		hasNext := false
 		for _, routine := range done.Routines {
-			lines = append(lines, "✓ "+say.Routine(routine), "  to undo it: "+routine.Undo)
-			lines = append(lines, each(routine.Next, func(hint string) string { return "  each target decides for itself; " + hint })...)
+			lines = append(lines, "✓ "+say.Routine(routine), "  to undo it: "+routine.Undo.String())
+			lines = append(lines, each(routine.Next.Strings(), func(fix string) string { return "  each target decides for itself; " + fix })...)
 			hasNext = hasNext || len(routine.Next) > 0
 		}
 		if hasNext {
@@ -63,7 +63,7 @@ func runAcknowledge(s *session) error {
 			lines = []string{"This appliance has no such mass-change alarm; nothing changed."}
 		}
 		for _, holder := range done.Elsewhere {
-			lines = append(lines, shell.Command("  %s has its own alarm, which only it can end. On %[1]s: sudo btrmesh acknowledge", holder))
+			lines = append(lines, hint.Acknowledge.Introf("  %s has its own alarm, which only it can end. On %s", holder, holder).String())
 		}
 		return lines
 	})

@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -91,13 +91,13 @@ func runVaultHost(s *session) error {
 	}
 	return ask(s, control.RouteGuestHost, req, func(c control.GuestChange) []string {
 		at, advice := cmp.Or(c.Address, "HOST"), "After --at, your friend needs the name or address under which the Internet reaches this appliance.\n"+
-			"Forward its TCP port in your router, or use a gateway: btrmesh gateway --help"
+			"Forward its TCP port in your router, or use a gateway: "+hint.Gateway.Help().String()
 		if len(c.Gateways) > 0 {
 			at, advice = c.Gateways[0], "The address is that of your gateway."
 		}
 		return slices.Concat([]string{"✓ Guest " + c.Guest.Name + " " + s.termsOf(c.Guest)}, indentedWarnings(c.Warnings), []string{
 			"Give your friend this command. It works once, until " + s.Day(c.Guest.ExpiresAt) + ":", "",
-			shell.Command("    sudo btrmesh vault add friend %s --at %s", c.Code, at), "",
+			"    " + hint.VaultAdd.For("friend", c.Code).With("--at", at).ForOthers().String(), "",
 		}, strings.Split(advice, "\n"))
 	})
 }
@@ -118,7 +118,7 @@ func runGuestList(s *session) error {
 			s.bytes(&g.QuotaBytes), durationCell(new(float64(g.MinKeepSeconds))), s.ago(g.SeenAt),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, "There is no guest. To invite one: sudo btrmesh vault host DIRECTORY --quota SIZE", notes...)
+	return s.list(a.Head, a.Raw, t, hint.VaultHost.ForBlank("DIRECTORY").WithBlank("--quota", "SIZE").Intro("There is no guest. To invite one").String(), notes...)
 }
 
 func runGuestLimit(s *session) error {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 )
@@ -24,14 +24,14 @@ func runTaskHandOver(s *session) error {
 	}
 	switch {
 	case s.ctx.Err() != nil && display.last.Begun:
-		return s.interrupted(shell.Command("the handover continues in the background. Undo it: sudo btrmesh task takeback %s", req.Task))
+		return s.interrupted(hint.TaskTakeback.For(req.Task).Intro("the handover continues in the background. Undo it").String())
 	case s.ctx.Err() != nil:
 		return s.interrupted("the handover has not begun. Its first run continues in the background.")
 	case err != nil:
 		return err
 	case display.last.Done == nil:
 		return problem.Errorf(problem.CodeRunFailed, "the daemon did not report the end of the handover.").
-			Hint(shell.Command("sudo btrmesh task handover %s", req.Task))
+			Hint(hint.TaskHandover.For(req.Task))
 	}
 	done := *display.last.Done
 	done.Warnings = s.notOnScreen(done.Warnings)
@@ -78,8 +78,7 @@ func handedOverLines(c control.TaskChange) []string {
 	}
 	return []string{
 		summary,
-		shell.Command("  next, on %s: sudo btrmesh replica promote %s --reverse-every %s",
-			t.Target, t.Replica, input.SecondsText(t.EverySeconds)),
-		shell.Command("  to undo: sudo btrmesh task takeback %s", t.Name),
+		"  " + hint.ReplicaPromote.For(t.Replica).With("--reverse-every", input.SecondsText(t.EverySeconds)).On(t.Target).Intro("next,").String(),
+		"  " + hint.TaskTakeback.For(t.Name).Intro("to undo").String(),
 	}
 }

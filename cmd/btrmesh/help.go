@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -48,7 +49,7 @@ func (t topic) find(words []string) (topic, error) {
 		next := slices.IndexFunc(t.children, func(c command) bool { return c.HasName(word) })
 		if next < 0 {
 			near := problem.Nearest(word, each(t.Subcommands, func(c *cli.Command) string { return c.Name }))
-			return t, fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, t.fullName()+" --help")
+			return t, fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, hint.Line(strings.Fields(t.path)).Help())
 		}
 		t = t.child(t.children[next])
 	}

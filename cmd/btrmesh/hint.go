@@ -4,24 +4,27 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 // withWholeCommands replaces each hint that is only a flag, such as "--as photos-2", with the command line that
 // has this flag. The daemon cannot do so, because it does not know the line.
 func withWholeCommands(e *problem.Error, line []string) *problem.Error {
-	for i, hint := range e.Hints {
-		if !strings.HasPrefix(hint, "--") {
+	end := slices.Index(line, "--")
+	if end < 0 {
+		end = len(line)
+	}
+	for i, h := range e.Hints {
+		flag, ok := h.Repetition()
+		if !ok {
 			continue
 		}
-		flag, _, hasValue := strings.Cut(hint, " ")
-		end := slices.Index(line, "--")
-		if end < 0 {
-			end = len(line)
+		words := append(withoutFlag(line[1:end], flag.Name, !flag.IsSwitch()), flag.Name)
+		if !flag.IsSwitch() {
+			words = append(words, flag.Value.Text)
 		}
-		words := []string{withSudo(withoutFlag(line[:end], flag, hasValue)), hint}
-		e.Hints[i] = strings.Join(append(words, each(line[end:], shell.Quote)...), " ")
+		e.Hints[i].Commands = hint.Line(append(words, line[end:]...)).Commands
 	}
 	return e
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -15,8 +16,8 @@ func TestWithWholeCommands(t *testing.T) {
 		{"restore -- -a", "--overwrite", "sudo btrmesh restore --overwrite -- -a"},
 		{"task list", "btrmesh status", "btrmesh status"},
 	} {
-		e := withWholeCommands(problem.Usage("failed.").Hint(c.hint), strings.Fields("btrmesh "+c.line))
-		if e.Hints[0] != c.want {
+		e := withWholeCommands(problem.Usage("failed.").Hint(hint.Text(c.hint)), strings.Fields("btrmesh "+c.line))
+		if e.Hints[0].String() != c.want {
 			t.Errorf("hint %q for %q = %q, want %q", c.hint, c.line, e.Hints[0], c.want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -68,7 +69,7 @@ func runHistory(s *session) error {
 	if req.Send && req.Receive {
 		return problem.Usage("--send and --receive cannot be used together.")
 	}
-	return s.history(control.RouteHistory, req, "No matching runs. Start a task: sudo btrmesh task run TASK --wait",
+	return s.history(control.RouteHistory, req, hint.TaskRun.ForBlank("TASK").Switch("--wait").Intro("No matching runs. Start a task").String(),
 		[]string{
 			"APPLIANCE", "SIDE", "RUN", "TASK", "WITH", "STARTED", "?TOOK", "?KIND", "?STREAM", "?DATA", "?META",
 			"?RATE", "~RESULT",
@@ -86,7 +87,7 @@ func runTaskHistory(s *session) error {
 
 func (s *session) taskHistory() error {
 	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)},
-		"No matching runs. Start one: sudo btrmesh task run TASK --wait",
+		hint.TaskRun.ForBlank("TASK").Switch("--wait").Intro("No matching runs. Start one").String(),
 		[]string{"RUN", "?SNAPSHOT", "STARTED", "?TOOK", "KIND", "SENT", "?DATA", "?META", "?RATE", "~RESULT", "?LANES"})
 }
 

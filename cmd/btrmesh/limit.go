@@ -2,9 +2,9 @@ package main
 
 import (
 	"btrmesh/internal/bandwidth"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 )
@@ -18,7 +18,7 @@ func runApplianceLimit(s *session) error {
 	return ask(s, control.RouteApplianceLimit, req, func(c control.LineChange) []string {
 		return s.limitLines(limitChange{
 			place: c.Appliance, limit: c.Limit(), isUnchanged: c.Unchanged, runs: c.Runs,
-			undo: shell.Command("sudo btrmesh appliance limit %s off", c.Appliance),
+			undo: hint.ApplianceLimit.For(c.Appliance, "off").String(),
 		})
 	})
 }
@@ -32,7 +32,7 @@ func runVaultLimit(s *session) error {
 	return ask(s, control.RouteVaultLimit, req, func(c control.VaultChange) []string {
 		return s.limitLines(limitChange{
 			place: "vault " + c.Vault.Name, limit: c.Vault.Limit(), isUnchanged: c.Unchanged,
-			undo: shell.Command("sudo btrmesh vault limit %s off", c.Vault.Name),
+			undo: hint.VaultLimit.For(c.Vault.Name, "off").String(),
 		})
 	})
 }

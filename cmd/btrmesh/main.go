@@ -9,12 +9,10 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strings"
 	_ "time/tzdata"
 
-	"btrmesh/internal/machine/container"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -40,9 +38,9 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	e := withWholeCommands(withAlternatives(problem.AsError(err), args), args)
 	if e.Code == problem.CodeReadOnlyUser || e.Code == problem.CodeSocketDenied { // the daemon does not know the line to suggest
-		e = problem.Fail(e.Code, "socket", e.Args["socket"], "cures", withSudo(args))
+		e.Hints = slices.Insert(e.Hints, 0, hint.Line(args[1:]))
 	}
-	text := container.Hints(e.Text())
+	text := e.Text()
 	if wantsJSON(args) {
 		text = string(control.EncodeError(e))
 	}
@@ -50,11 +48,6 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return problem.ExitFailure // stderr is unusable
 	}
 	return e.Exit
-}
-
-// withSudo returns args as a quoted sudo command.
-func withSudo(args []string) string {
-	return strings.Join(append([]string{"sudo btrmesh"}, each(args[1:], shell.Quote)...), " ")
 }
 
 // execute parses the line and runs its command.

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -101,7 +102,7 @@ func runPairInvite(s *session) error {
 		who := last.Value.UsedBy
 		from := shortID(who.ID).text + say.Prefixed(", ", who.Address)
 		return s.block("✓ "+who.Name+" ("+from+") is paired"+say.Prefixed(" and may write into ", last.Value.ReceiveInto)+".",
-			"  next: sudo btrmesh protect")
+			"  "+hint.Protect.Intro("next").String())
 	})
 }
 
@@ -119,10 +120,10 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 		if i.Address == "" {
 			where, at = i.Appliance+" has no network address yet. Replace HOST with its address and run on the other appliance:", "HOST"
 		}
-		commands := []string{shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), ""}
+		commands := []string{"    " + hint.PairJoin.For(i.Code).With("--at", at).ForOthers().String(), ""}
 		if req.Replaces != "" {
 			grants = "The joining appliance takes the place of the lost one."
-			recovers := "    " + step.RecoverFrom(i.Code).With(step.At, at).String()
+			recovers := "    " + step.RecoverFrom(i.Code).With("--at", at).ForOthers().String()
 			commands = append([]string{recovers, "", "To pair it now and recover later:", ""}, commands...)
 		}
 		return slices.Concat([]string{
@@ -134,7 +135,7 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 	if err != nil || s.has(flagNoWait) {
 		return err
 	}
-	waiting := fmt.Sprintf("Waiting. The invite stays open after Ctrl-C. To revoke it: sudo btrmesh pair revoke %d", number)
+	waiting := "Waiting. The invite stays open after Ctrl-C. To revoke it: " + hint.PairRevoke.For(fmt.Sprint(number)).String()
 	if err := s.note(waiting); err != nil {
 		return err
 	}
@@ -220,7 +221,7 @@ func joinedLines(j control.Joined) []string {
 	}
 	pool := append(j.Pools, "POOL")[0]
 	return append(lines, mine+" To let it replicate to "+j.Self+":",
-		shell.Command("    sudo btrmesh pool allow %s %s", pool, j.Inviter))
+		"    "+hint.PoolAllow.For(pool, j.Inviter).String())
 }
 
 // runPairDiscover uses --timeout, clamped to 1 to 30 seconds, as the search time. The request may take
@@ -244,12 +245,11 @@ func runPairDiscover(s *session) error {
 		notes = []string{"These announcements are not authenticated. Compare the ID when you pair."}
 	}
 	return s.list(a.Head, a.Raw, t,
-		"No appliances found on this network. Discovery needs UDP port 5353. "+
-			"You can still pair by address: sudo btrmesh pair join CODE --at HOST", notes...)
+		hint.PairJoin.ForBlank("CODE").WithBlank("--at", "HOST").Intro("No appliances found on this network. Discovery needs UDP port 5353. You can still pair by address").String(), notes...)
 }
 
 func runPairList(s *session) error {
-	return list(s, control.RouteInvites, control.None{}, "No open invites. Create one: sudo btrmesh pair invite",
+	return list(s, control.RouteInvites, control.None{}, hint.PairInvite.Intro("No open invites. Create one").String(),
 		[]string{"INVITE", "CREATED", "EXPIRES", "RECEIVES INTO", ">QUOTA", "USED BY"}, func(i control.Invite) row {
 			usedBy := textCell("")
 			if i.UsedBy != nil { // the joiner has no name until both sides have stored the pairing

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 )
@@ -34,7 +35,7 @@ func serveName(t *testing.T, name string) (socket string) {
 	answerWith(s, control.RouteTaskHandOverFollow, control.Handover{Begun: true, Done: &change})
 	answerWith(s, control.RouteTaskRun, control.RunStarted{Task: name, Run: 1})
 	answerWith(s, control.RouteRunFollow, control.Run{Result: control.ResultUnchanged})
-	answerWith(s, control.RouteReplicaPromote, control.RestoredShare{Replica: name, CopyHint: step.FailOver("nas-b", name).String()})
+	answerWith(s, control.RouteReplicaPromote, control.RestoredShare{Replica: name, CopyHint: hint.Text(step.FailOver("nas-b", name).String())})
 	answerWith(s, control.RouteJoin, control.Joined{Inviter: "nas-b", Pools: []string{name}})
 	answerWith(s, control.RouteApplianceLanes, control.LineChange{Appliance: name})
 	answerWith(s, control.RouteApplianceLimit, control.LineChange{Appliance: name, LimitBytesPerSecond: new(int64(1))})

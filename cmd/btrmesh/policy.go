@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -187,7 +188,7 @@ func (s *session) policyState(p control.Policy) string {
 
 func runPolicyList(s *session) error {
 	return list(s, control.RoutePolicies, control.None{},
-		"No policies. Add one: sudo btrmesh policy add everything --all --copies 1 --every 5m",
+		hint.PolicyAdd.For("everything").Switch("--all").With("--copies", "1").With("--every", "5m").Intro("No policies. Add one").String(),
 		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "~STATE"}, func(p control.Policy) row {
 			return row{false, []cell{
 				textCell(p.Name), textCell(say.Selection(p)), textCell(s.Targets(p)),

@@ -9,9 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
@@ -170,7 +170,7 @@ func runShareList(s *session) error {
 		first = 1
 	}
 	return list(s, control.RouteShares, control.Where{On: s.text(flagOn), All: s.has(flagAll)},
-		"No shares found. Create one: sudo btrfs subvolume create POOLPATH/NAME", titles[first:],
+		hint.Shell("sudo btrfs subvolume create POOLPATH/NAME").Intro("No shares found. Create one").String(), titles[first:],
 		func(share control.Share) row {
 			return row{share.Self && s.has(flagAll), []cell{
 				textCell(share.Appliance), textCell(share.Name), textCell(share.Pool), s.bytes(share.ReferencedBytes),
@@ -198,17 +198,17 @@ func (s *session) targetsCell(share control.Share) cell {
 // checkGrantee requires an appliance or --all-members.
 func (s *session) checkGrantee(command string) error {
 	if s.arg(1) == "" && !s.has(flagAllMembers) {
-		return problem.Usage("%s needs APPLIANCE or --all-members.", command).Hint("btrmesh " + command + " --help")
+		return problem.Usage("%s needs APPLIANCE or --all-members.", command).Hint(helpHint(s.line))
 	}
 	return nil
 }
 
-// grantCommand returns the command, pool allow or pool deny, for the grant that c is about.
-func grantCommand(verb string, c control.GrantChange) string {
+// grantCommand applies pool allow or pool deny to the grant that c is about.
+func grantCommand(command hint.Hint, c control.GrantChange) hint.Hint {
 	if g := cmp.Or(c.Grant, c.Withdrawn); g != nil && g.AllMembers {
-		return shell.Command("sudo btrmesh pool %s %s --all-members", verb, c.Pool)
+		return command.For(c.Pool).Switch("--all-members")
 	}
-	return shell.Command("sudo btrmesh pool %s %s %s", verb, c.Pool, c.Appliance)
+	return command.For(c.Pool, c.Appliance)
 }
 
 func runPoolAllow(s *session) error {
@@ -238,7 +238,7 @@ func runPoolAllow(s *session) error {
 		}
 	}
 	return ask(s, control.RoutePoolAllow, req, func(c control.GrantChange) []string {
-		deny := grantCommand("deny", c)
+		deny := grantCommand(hint.PoolDeny, c)
 		whose := "its"
 		if req.AllMembers {
 			whose = "their"
@@ -248,30 +248,30 @@ func runPoolAllow(s *session) error {
 }
 
 // allowCommand returns the command that restores a withdrawn grant with its limits.
-func allowCommand(c control.GrantChange) string {
-	parts := []string{grantCommand("allow", c)}
+func allowCommand(c control.GrantChange) hint.Hint {
+	allow := grantCommand(hint.PoolAllow, c)
 	g := cmp.Or(c.Withdrawn, &control.Grant{})
 	if g.QuotaBytes != nil {
-		parts = append(parts, fmt.Sprintf("--quota %dB", *g.QuotaBytes))
+		allow = allow.With("--quota", fmt.Sprintf("%dB", *g.QuotaBytes))
 	}
 	if g.MinKeepSeconds != nil {
-		parts = append(parts, fmt.Sprintf("--min-keep %ds", *g.MinKeepSeconds))
+		allow = allow.With("--min-keep", fmt.Sprintf("%ds", *g.MinKeepSeconds))
 	}
 	if g.GuardOff {
-		parts = append(parts, "--guard off")
+		allow = allow.With("--guard", off)
 	} else if g.GuardPercent > 0 {
-		parts = append(parts, fmt.Sprintf("--guard %d", g.GuardPercent))
+		allow = allow.With("--guard", fmt.Sprint(g.GuardPercent))
 	}
 	for _, share := range g.Shares {
 		if share == off {
 			share = "./" + off
 		}
-		parts = append(parts, shell.Command("--share %s", share))
+		allow = allow.With("--share", share)
 	}
 	for _, name := range g.Except {
-		parts = append(parts, shell.Command("&& sudo btrmesh pool deny %s %s", c.Pool, name))
+		allow = allow.Then(hint.PoolDeny.For(c.Pool, name))
 	}
-	return strings.Join(parts, " ")
+	return allow
 }
 
 func runPoolDeny(s *session) error {
@@ -296,7 +296,7 @@ func runPoolDeny(s *session) error {
 		if c.Replicas > 0 {
 			text += " " + quantity.Count(c.Replicas, "replica") + " kept."
 		}
-		return []string{text + " Undo: " + allowCommand(c)}
+		return []string{text + " Undo: " + allowCommand(c).String()}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -94,7 +95,7 @@ func (s *session) showSheets(vaults []control.VaultChange) error {
 		if err := s.block(slices.Concat(indentedWarnings(v.Warnings), []string{""}, say.VaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
 			return err
 		}
-		if err := s.offerConfirmation(v.Vault.Name, "To see when the disk can be unplugged: btrmesh status"); err != nil {
+		if err := s.offerConfirmation(v.Vault.Name, hint.Status.Intro("To see when the disk can be unplugged").String()); err != nil {
 			return err
 		}
 	}
@@ -131,5 +132,5 @@ func protectedNextStep(p control.Protected) []string {
 	if len(p.Placed) == 0 {
 		return nil
 	}
-	return []string{"The first copies start now. To wait for them: sudo btrmesh sync"}
+	return []string{hint.Sync.Intro("The first copies start now. To wait for them").String()}
 }

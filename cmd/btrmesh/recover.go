@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -123,7 +124,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if len(a.Value.Shares) == 0 {
 		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)
 	}
-	return s.block(withNext(s.recoveryResult(a.Value, done), done.Next)...)
+	return s.block(withNext(s.recoveryResult(a.Value, done), done.Next.Strings())...)
 }
 
 // withNext adds the commands that may follow to the lines of a result.
@@ -217,18 +218,18 @@ func (s *session) unsearched(gaps []problem.Silence) error {
 	e := problem.Errorf(problem.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched in full.")
 	for _, gap := range gaps {
 		e = e.Fact("%s%s: %s", gap.Appliance, say.Prefixed(":", gap.Pool), gap.Reason)
-		if gap.Hint != "" {
+		if !gap.Hint.IsZero() {
 			e = e.Hint(gap.Hint)
 		}
 	}
 	if slices.ContainsFunc(gaps, func(gap problem.Silence) bool { return gap.RetryAt.IsZero() }) {
-		return e.Hint("btrmesh pool list --all")
+		return e.Hint(hint.PoolList.Switch("--all"))
 	}
 	last := slices.MaxFunc(gaps, func(a, b problem.Silence) int { return a.RetryAt.Compare(b.RetryAt) })
-	return e.Hint("once the lock has expired, after " + s.Moment(last.RetryAt.Add(time.Second)) + ": " + s.repeatedRecovery())
+	return e.Hint(s.repeatedRecovery().Intro("once the lock has expired, after " + s.Moment(last.RetryAt.Add(time.Second))))
 }
 
 // repeatedRecovery returns the present command without --from, which has done its work.
-func (s *session) repeatedRecovery() string {
-	return step.Recover(s.args()...).With(step.Pool, s.text(flagPool)).Switch(step.DryRun, s.dry.DryRun).String()
+func (s *session) repeatedRecovery() hint.Hint {
+	return step.Recover(s.args()...).With("--pool", s.text(flagPool)).SwitchIf("--dry-run", s.dry.DryRun)
 }

@@ -59,17 +59,12 @@ func exitRows(t *testing.T) string {
 	return rows.String()
 }
 
-// errorRows takes the meaning of each error code from the comment on its constant.
 func errorRows(t *testing.T) string {
 	t.Helper()
-	source := readText(t, "../../internal/problem/code.go")
-	return strings.Join(each(problemConstants(t, "Code"), func(code string) string {
-		comment := regexp.MustCompile(`"` + code + `" +// (.+)`).FindStringSubmatch(source)
-		if comment == nil {
-			t.Fatalf("error code %s has no comment in code.go", code)
-		}
-		e := problem.Errorf(code, "text")
-		return tableRow(codeSpan(code), fmt.Sprint(e.Exit), fmt.Sprint(e.Status()), comment[1])
+	all := problem.Declarations()
+	slices.SortFunc(all, func(a, b problem.Declaration) int { return strings.Compare(a.Code, b.Code) })
+	return strings.Join(each(all, func(d problem.Declaration) string {
+		return tableRow(codeSpan(d.Code), fmt.Sprint(d.Exit), fmt.Sprint(problem.Errorf(d.Code, "text").Status()), d.Meaning)
 	}), "")
 }
 

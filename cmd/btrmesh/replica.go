@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
@@ -159,10 +159,12 @@ func receiveCommand() command {
 }
 
 // noReplica is the message for an empty list of replicas.
-const noReplica = "No replicas. To accept them from another appliance: sudo btrmesh pool allow POOL APPLIANCE"
+func noReplica() string {
+	return "No replicas. To accept them from another appliance: " + hint.PoolAllow.ForBlank("POOL").ForBlank("APPLIANCE").String()
+}
 
 func runReceiveList(s *session) error {
-	return list(s, control.RouteReplicas, control.Where{}, noReplica,
+	return list(s, control.RouteReplicas, control.Where{}, noReplica(),
 		[]string{"REPLICA", "TASK", "FROM", "SHARE", "POOL", "LAST RECEIVE", "LAG", "~STATE"}, func(r control.Replica) row {
 			return row{false, []cell{
 				textCell(cmp.Or(r.Address, r.Name)), textCell(r.Task), textCell(r.Source), textCell(r.Share),
@@ -173,7 +175,7 @@ func runReceiveList(s *session) error {
 }
 
 func runReplicaList(s *session) error {
-	return listOrRead(s, control.RouteReplicaList, replicasOnDisk, control.Where{On: s.text(flagOn)}, noReplica,
+	return listOrRead(s, control.RouteReplicaList, replicasOnDisk, control.Where{On: s.text(flagOn)}, noReplica(),
 		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "LAST RECEIVE", "LAG", "~STATE", ">EST. SIZE"}, func(r control.Replica) row {
 			snapshots, size := textCell(""), textCell("")
 			if r.EstimatedBytes > 0 {
@@ -254,7 +256,7 @@ func runReplicaRestore(s *session) error {
 		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: s.dry,
 	}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
-		return withNext([]string{"✓ " + say.Restored(r)}, r.Next)
+		return withNext([]string{"✓ " + say.Restored(r)}, r.Next.Strings())
 	})
 }
 
@@ -263,7 +265,7 @@ func testRestore(s *session) error {
 	scope := control.VerifyScope{AllowMissing: s.has(flagAllowMissing)}
 	req := control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true, Snapshot: s.text(flagSnapshot), VerifyScope: scope}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
-		return shell.Command("the test continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
+		return hint.ReplicaVerify.For(name).Switch("--cancel").Intro("the test continues in the background. Cancel it").String()
 	})
 	if err != nil || s.json || done.Verified == nil {
 		return err
@@ -293,13 +295,13 @@ func runReplicaPromote(s *session) error {
 	}, func(r control.RestoredShare) []string {
 		lines := []string{"✓ " + say.Promoted(r)}
 		switch {
-		case back != 0, r.CopyHint == "":
+		case back != 0, r.CopyHint.IsZero():
 		case r.Warning != "": // it may end in a command, so nothing may follow on its line
-			lines = append(lines, "  To give it a copy: "+r.CopyHint)
+			lines = append(lines, "  To give it a copy: "+r.CopyHint.String())
 		default:
-			lines[0] += " To give it a copy: " + r.CopyHint
+			lines[0] += " To give it a copy: " + r.CopyHint.String()
 		}
-		return withNext(lines, r.Next)
+		return withNext(lines, r.Next.Strings())
 	})
 	if back == 0 || s.dry.DryRun {
 		return err
@@ -370,8 +372,9 @@ func (s *session) reverse(req control.ReverseReplica) error {
 func runReplicaVerify(s *session) error {
 	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel), VerifyScope: s.verifyScope()}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
-		return shell.Command("the verification continues in the background. "+
-			"Follow it: btrmesh replica verify %s --deep; stop it: sudo btrmesh replica verify %s --cancel", name, name)
+		verify := hint.ReplicaVerify.For(name)
+		return fmt.Sprintf("the verification continues in the background. Follow it: %s; stop it: %s",
+			verify.AsUser().Switch("--deep"), verify.Switch("--cancel"))
 	})
 	if ended, ok := errors.AsType[*problem.Error](err); ok && s.has(flagCancel) && ended.Code == problem.CodeRunCancelled {
 		return s.note("✓ the verification of " + done.Subject + " was cancelled.")
@@ -396,7 +399,7 @@ func runReplicaAcknowledge(s *session) error {
 func runReplicaRepair(s *session) error {
 	req := control.RepairReplica{Replica: s.arg(0), VerifyScope: s.verifyScope()}
 	done, err := await(s, control.RouteReplicaRepair, req, func(name string) string {
-		return shell.Command("the repair continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
+		return hint.ReplicaVerify.For(name).Switch("--cancel").Intro("the repair continues in the background. Cancel it").String()
 	})
 	v := done.Verified
 	switch {

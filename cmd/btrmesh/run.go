@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -25,7 +25,7 @@ func runTaskRun(s *session) error {
 			if req.Full && len(r.Nested) > 0 {
 				lines = append(lines, fmt.Sprintf("--full applies only to %s. A nested task that is refused needs its own --full.", r.Task))
 			}
-			return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", r.Task))
+			return append(lines, "  "+hint.TaskRun.For(r.Task).Switch("--wait").Intro("follow it").String())
 		})
 	}
 	a, err := call(s, control.RouteTaskRun, req)
@@ -34,7 +34,7 @@ func runTaskRun(s *session) error {
 	}
 	all := []control.RunStarted{a.Value}
 	for _, inner := range a.Value.Nested {
-		waitsForOwnWindow := inner.Cure != "" && inner.Waiting != a.Value.Waiting
+		waitsForOwnWindow := !inner.Cure.IsZero() && inner.Waiting != a.Value.Waiting
 		if !waitsForOwnWindow {
 			all = append(all, inner)
 		} else if err := s.note(startedLines(inner)...); err != nil {
@@ -56,8 +56,8 @@ func startedLines(r control.RunStarted) []string {
 		return []string{fmt.Sprintf("✓ %s run %d starts.", r.Task, r.Run)}
 	}
 	lines := []string{fmt.Sprintf("✓ %s run %d is queued: %s.", r.Task, r.Run, r.Waiting)}
-	if r.Cure != "" {
-		lines = append(lines, "  to start now: "+r.Cure)
+	if !r.Cure.IsZero() {
+		lines = append(lines, "  to start now: "+r.Cure.String())
 	}
 	return lines
 }
@@ -94,7 +94,7 @@ func (s *session) awaitRun(started control.RunStarted) error {
 	r, err := follow(s, control.RouteRunFollow, control.FollowRun{Task: task, Run: run},
 		func(r control.Run) control.Run { return r }, func(control.Run) string {
 			return fmt.Sprintf("%s run %d continues in the background. ", task, run) +
-				shell.Command("Follow it: sudo btrmesh task run %[1]s --wait; stop it: sudo btrmesh task cancel %[1]s", task)
+				fmt.Sprintf("Follow it: %s; stop it: %s", hint.TaskRun.For(task).Switch("--wait"), hint.TaskCancel.For(task))
 		})
 	succeeded := r.Result == control.ResultOK || r.Result == control.ResultUnchanged
 	switch {
@@ -190,5 +190,5 @@ func runTaskRestore(s *session) error {
 	}
 	from := cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot")
 	result := "✓ restored " + req.As + " as a writable share from " + from + " of " + done.Subject + ". Replication is not affected."
-	return s.block(withNext(s.withWarnings(result, warningsOf(done)), done.Next)...)
+	return s.block(withNext(s.withWarnings(result, warningsOf(done)), done.Next.Strings())...)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/durable"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -143,7 +144,7 @@ func remoteAccessLines(link string) []string {
 	return []string{
 		"This link works once, within a minute, on this machine. To connect from another one, either",
 		"  forward the port there, then open the link: " + shell.Command("ssh -L %s %s", u.Port()+":"+u.Host, cmp.Or(host, "HOST")),
-		"  or listen on the network: sudo btrmesh web setup",
+		"  " + hint.WebSetup.Intro("or listen on the network").String(),
 		"  or put the address of your reverse proxy in place of " + u.Scheme + "://" + u.Host,
 	}
 }
@@ -176,7 +177,7 @@ func runWebPassword(s *session) error {
 	return ask(s, control.RouteWebPassword, control.SetWebPassword{Password: password}, func(a control.WebAccess) []string {
 		lines := []string{"✓ web UI password set. All sessions were logged out."}
 		if strings.HasPrefix(a.URL, "http:") {
-			lines = append(lines, "  The web UI is local only. To open it to your network: sudo btrmesh web setup")
+			lines = append(lines, "  "+hint.WebSetup.Intro("The web UI is local only. To open it to your network").String())
 		}
 		return lines
 	})

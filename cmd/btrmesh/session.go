@@ -18,7 +18,6 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/machine/container"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -129,13 +128,13 @@ func (s *session) note(lines ...string) error {
 	return err
 }
 
-// plain returns lines without their control characters. In a container, it adapts their commands to the host.
+// plain returns lines without their control characters.
 func plain(lines ...string) string {
 	var b strings.Builder
 	for _, line := range lines {
 		b.WriteString(shell.Plain(line) + "\n")
 	}
-	return container.Hints(b.String())
+	return b.String()
 }
 
 // terminal returns stdin and reports whether it is a terminal.

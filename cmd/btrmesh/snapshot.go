@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 )
@@ -126,9 +126,9 @@ func runSnapshotCreate(s *session) error {
 			if len(c.Hints) > 0 {
 				lines = append(lines, "  A target keeps its copy only if you pin it there too, once it has arrived:")
 			}
-			return append(lines, each(c.Hints, func(hint string) string { return "  " + hint })...)
+			return append(lines, each(c.Hints.Strings(), func(fix string) string { return "  " + fix })...)
 		}
-		return []string{text, shell.Command("  keep it from retention: sudo btrmesh snapshot pin %s %s --with-copies", c.Share, c.Snapshots[0])}
+		return []string{text, "  " + hint.SnapshotPin.For(c.Share, c.Snapshots[0]).Switch("--with-copies").Intro("keep it from retention").String()}
 	})
 }
 
@@ -140,7 +140,7 @@ func runSnapshotPin(s *session) error {
 		if len(c.Hints) > 0 {
 			details = append(details, "A place keeps its copy only if you pin it there too:")
 		}
-		return withDetailLines(first, details, c.Hints)
+		return withDetailLines(first, details, c.Hints.Strings())
 	})
 }
 
@@ -151,7 +151,7 @@ func runSnapshotUnpin(s *session) error {
 		if c.Unchanged {
 			first = fmt.Sprintf("Snapshot %s is not pinned on %s; nothing changed.", c.Snapshots[0], c.Appliance)
 		}
-		return withDetailLines(first, c.Warnings, c.Hints)
+		return withDetailLines(first, c.Warnings, c.Hints.Strings())
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -44,8 +45,8 @@ func TestSocket_TimesOut(t *testing.T) {
 	}
 }
 
-func TestWithSudo_QuotesArguments(t *testing.T) {
-	got := withSudo([]string{"/usr/bin/btrmesh", "pool", "allow", "tank", "it's", "--share", "a b", "x@y:1"})
+func TestLine_QuotesArguments(t *testing.T) {
+	got := hint.Line([]string{"pool", "allow", "tank", "it's", "--share", "a b", "x@y:1"}).String()
 	if want := `sudo btrmesh pool allow tank 'it'\''s' --share 'a b' x@y:1`; got != want {
 		t.Errorf("line is %s, want %s", got, want)
 	}

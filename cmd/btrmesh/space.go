@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -132,7 +133,8 @@ func (s *session) summarisePlaces(places []control.PoolSpace) error {
 			text.WriteString(plain("  " + largest))
 		}
 	}
-	return s.print(text.String() + plain("", "For one share: btrmesh space SHARE. For one vault: sudo btrmesh space --vault NAME"))
+	return s.print(text.String() + plain("", fmt.Sprintf("For one share: %s. For one vault: %s",
+		hint.Space.ForBlank("SHARE"), hint.Space.AsRoot().WithBlank("--vault", "NAME"))))
 }
 
 // spaceHeading names a pool or vault with its free space.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -36,7 +36,7 @@ func (s *session) showFolders(share, folder string) error {
 		}).text(s.out, !s.has(flagNoHeader))
 	}
 	if i := slices.IndexFunc(sizes.Largest, func(f control.FolderSize) bool { return f.HasSubfolders }); i >= 0 {
-		text += plain(shell.Command("  To open a folder: sudo btrmesh space %s --folder %s", share, sizes.Largest[i].Path))
+		text += plain("  " + hint.Space.AsRoot().For(share).With("--folder", sizes.Largest[i].Path).Intro("To open a folder").String())
 	}
 	return s.print(text)
 }

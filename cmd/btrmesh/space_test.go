@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 )
 
@@ -16,7 +17,7 @@ func spaceOnScreen(t *testing.T, free int64) string {
 		pool := control.PoolSpace{Appliance: fmt.Sprint("nas-", i), Pool: "tank", SizeBytes: 100 * gib, FreeBytes: 50 * gib}
 		for n := range 40 {
 			name := fmt.Sprintf("share-%d-%d", i, n)
-			deletion := control.SpaceOption{FreesBytes: gib / 2, Text: "old snapshots", Command: "sudo btrmesh snapshot delete " + name}
+			deletion := control.SpaceOption{FreesBytes: gib / 2, Text: "old snapshots", Command: hint.Text("sudo btrmesh snapshot delete " + name)}
 			pool.Uses = append(pool.Uses, control.SpaceUse{
 				Name: name, Kind: control.UseShare, UsedBytes: gib, Options: []control.SpaceOption{deletion},
 			})

@@ -14,6 +14,7 @@ import (
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/durable"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
@@ -56,7 +57,7 @@ func runInit(s *session) error {
 	case file.Name != "" && file.Name != name:
 		return fail.AlreadyConfigured(path, file.Name)
 	case certs.CheckName(name) != nil:
-		return fail.BadName("an appliance", name, nil, "sudo btrmesh init --name NAME")
+		return fail.BadName("an appliance", name, nil, hint.Init.WithBlank("--name", "NAME"))
 	}
 	identity, created, err := mesh.Init(c.State)
 	if err != nil {
@@ -76,7 +77,7 @@ func runInit(s *session) error {
 		Name: name, ID: identity.ID().String(), State: c.State, Config: path,
 		Created: created,
 	},
-		first, "  state   "+c.State, "  config  "+path, "  next: sudo systemctl enable --now btrmesh")
+		first, "  state   "+c.State, "  config  "+path, "  "+hint.EnableDaemon.Intro("next").String())
 }
 
 // writeConfigName sets the appliance name in the configuration file. A missing file is created from the sample.
@@ -196,5 +197,5 @@ func runStateRestore(s *session) error {
 	return s.printResult("state.restore", restoreResult{Name: name, ID: id, State: c.State, Tasks: tasks, Grants: grants},
 		fmt.Sprintf("✓ the state of %s (%s) is in %s: %s, %s.", name, shortID(id).text, c.State,
 			quantity.Count(tasks, "task"), quantity.Count(grants, "grant")),
-		"  next: sudo systemctl start btrmesh")
+		"  "+hint.StartDaemon.Intro("next").String())
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -125,7 +126,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 					durationCell(a.RTTSeconds), textCell(a.Version), s.ago(a.LastSeenAt), textCell(say.Path(a.Path, a.Via)),
 				}}
 			}), "")
-	first := "to protect your shares: sudo btrmesh protect"
+	first := hint.Protect.Intro("to protect your shares").String()
 	if len(st.Appliances) == 1 {
 		first = strings.Join(stepsOfLoneAppliance(st), "\n    ")
 	}
@@ -143,7 +144,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 				textCell(cmp.Or(r.Address, r.Name)), textCell(r.Source), textCell(r.Pool),
 				durationCell(r.LagSeconds), coloured(say.Replica(r), r.State),
 			}}
-		}), "to accept replicas: sudo btrmesh pool allow POOL APPLIANCE")
+		}), hint.PoolAllow.ForBlank("POOL").ForBlank("APPLIANCE").Intro("to accept replicas").String())
 	if len(st.Pools) > 0 && len(st.Appliances) > 1 {
 		section("POOLS  "+say.Tally(len(st.Pools), "pool", nil),
 			newTable([]string{"APPLIANCE", "POOL", ">FREE", ">SIZE", "PROFILE", ">REPLICAS", "AS OF"}, st.Pools,
@@ -207,8 +208,8 @@ func warningLines(list []control.Condition, prefix string) []string {
 	var lines []string
 	for _, w := range list {
 		lines = append(lines, prefix+w.Text)
-		for _, hint := range w.Hints {
-			lines = append(lines, prefix+"  hint: "+hint)
+		for _, fix := range w.Hints {
+			lines = append(lines, prefix+"  hint: "+fix.String())
 		}
 	}
 	return lines

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -142,7 +143,7 @@ func firstStep(st control.Status) []string {
 	case len(st.Send) > 0 || len(st.Receive) > 0:
 		return nil
 	case len(st.Appliances) > 1:
-		return []string{"  protect all shares: sudo btrmesh protect"}
+		return []string{"  " + hint.Protect.Intro("protect all shares").String()}
 	case len(st.Protection) > 0: // a disk has the shares of a lost appliance, and their warning leads to the recovery
 		return nil
 	}
@@ -152,17 +153,17 @@ func firstStep(st control.Status) []string {
 // stepsOfLoneAppliance returns the ways to a first copy, the best one first.
 func stepsOfLoneAppliance(st control.Status) []string {
 	if i := slices.IndexFunc(st.Warnings, func(c control.Condition) bool { return c.Code == control.NoteNoPool }); i >= 0 {
-		return st.Warnings[i].Hints
+		return st.Warnings[i].Hints.Strings()
 	}
-	steps := each(say.ProtectHints(st.Destinations), func(hint string) string { return "protect all shares: " + hint })
+	steps := each(say.ProtectHints(st.Destinations).Strings(), func(fix string) string { return "protect all shares: " + fix })
 	recoveries := each(st.FoundVaults, func(dir string) string {
 		return step.RecoverFrom(dir).Intro("get the shares of a lost appliance back").String()
 	})
 	steps = append(recoveries, steps...)
 	if len(steps) == 0 {
-		steps = []string{"mount a disk, then: sudo btrmesh protect --to MOUNT-POINT"}
+		steps = []string{hint.Protect.WithBlank("--to", "MOUNT-POINT").Intro("mount a disk, then").String()}
 	}
-	return append(steps, "or pair another appliance: sudo btrmesh pair invite")
+	return append(steps, hint.PairInvite.Intro("or pair another appliance").String())
 }
 
 // causeLines lists each cause with its hints, after an empty line.
@@ -177,7 +178,7 @@ func causeLines(st control.Status) []string {
 			label = "pending"
 		}
 		lines = append(lines, label+": "+c.Text)
-		lines = append(lines, each(c.Hints, func(hint string) string { return "  hint: " + hint })...)
+		lines = append(lines, each(c.Hints.Strings(), func(fix string) string { return "  hint: " + fix })...)
 	}
 	return lines
 }
@@ -210,7 +211,7 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 		text += plain("  " + say.Tally(len(nested), "nested subvolume", nested))
 	}
 	if share.Routine != nil {
-		text += plain("  "+say.Routine(*share.Routine), "    to undo it: "+share.Routine.Undo)
+		text += plain("  "+say.Routine(*share.Routine), "    to undo it: "+share.Routine.Undo.String())
 	}
 	if table := s.copiesTable(share, own.Copies); len(table.rows) > 0 {
 		text += "\n" + table.text(s.out, true)
@@ -219,7 +220,7 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 		return t.Pool == share.Pool && t.Share == share.Share && t.ShareLeft
 	})
 	if own.State == "" && !hasMoved {
-		text += plain(shell.Command("  protect it: sudo btrmesh protect %s", share.Pool+":"+share.Share))
+		text += plain("  " + hint.Protect.For(share.Pool+":"+share.Share).Intro("protect it").String())
 	}
 	return text
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 )
@@ -14,7 +15,7 @@ func healthyMesh(members, pools, shares int) control.Status {
 	st := control.Status{
 		Node:    control.Node{Appliance: "nas-0", ServiceOn: true},
 		Verdict: control.Verdict{Text: fmt.Sprintf("all %d replicated shares are safe", shares), WithoutTask: []string{"tank:tmp"}},
-		Causes:  []control.Cause{{Level: control.Note, Text: "no alerts are set up.", Hints: []string{"btrmesh alert --help"}}},
+		Causes:  []control.Cause{{Level: control.Note, Text: "no alerts are set up.", Hints: hint.Texts("btrmesh alert --help")}},
 	}
 	for i := range members {
 		st.Appliances = append(st.Appliances, control.Appliance{Name: fmt.Sprint("nas-", i), State: control.Online})

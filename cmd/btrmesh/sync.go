@@ -45,7 +45,7 @@ func runSync(s *session) error {
 		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon stopped before everything was copied.")
 	case !s.json:
 		lines := append(s.Synced(last), restoreWarningLines(last.Warnings)...)
-		if err := s.block(withNext(lines, last.Next)...); err != nil {
+		if err := s.block(withNext(lines, last.Next.Strings())...); err != nil {
 			return err
 		}
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -205,7 +205,7 @@ func runTaskList(s *session) error {
 			s.last(t.Last), durationCell(t.LagSeconds), coloured(s.Task(t), t.State), limit, textCell(t.Window),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, "No tasks. Add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 5m")
+	return s.list(a.Head, a.Raw, t, hint.TaskAdd.ForBlank("SHARE").WithBlank("--to", "APPLIANCE").WithBlank("--pool", "POOL").With("--every", "5m").Intro("No tasks. Add one").String())
 }
 
 // last returns a cell for a task's last finished run, such as "ok 2m04s ago".
@@ -264,7 +264,7 @@ func (s *session) activityLines(t control.Task) []string {
 			say.Together(*t.Last)
 		lines = append(lines, detail("last", text))
 	}
-	return append(lines, each(t.Hints, func(hint string) string { return detail("hint", hint) })...)
+	return append(lines, each(t.Hints.Strings(), func(fix string) string { return detail("hint", fix) })...)
 }
 
 func runTaskEnable(s *session) error {
@@ -294,14 +294,13 @@ func runTaskDisable(s *session) error {
 			text += fmt.Sprintf(" Run %d stops at its next checkpoint.", c.Run)
 		case c.Run > 0:
 			text += fmt.Sprintf(" Run %d will finish; to stop it too: %s",
-				c.Run, shell.Command("sudo btrmesh task cancel %s", name))
+				c.Run, hint.TaskCancel.For(name))
 		}
 		if c.Released != nil {
 			return []string{text, "  Released " + quantity.Count(*c.Released, "local snapshot") +
 				". The target was not changed. Enabling the task again requires a full run."}
 		}
-		return []string{text, shell.Command(
-			"  The replica and snapshots are kept but no longer updated. Enable again: sudo btrmesh task enable %s", name)}
+		return []string{text, "  " + hint.TaskEnable.For(name).Intro("The replica and snapshots are kept but no longer updated. Enable again").String()}
 	})
 }
 
@@ -320,8 +319,8 @@ func runTaskArchive(s *session) error {
 		}
 		return []string{
 			text,
-			shell.Command("  bring it back: sudo btrmesh task enable %s", c.Task.Name),
-			shell.Command("  delete its local snapshots: sudo btrmesh task disable %s --release", c.Task.Name),
+			"  " + hint.TaskEnable.For(c.Task.Name).Intro("bring it back").String(),
+			"  " + hint.TaskDisable.For(c.Task.Name).Switch("--release").Intro("delete its local snapshots").String(),
 		}
 	})
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
@@ -118,7 +118,7 @@ func (s *session) addedLines(c control.TaskChange) []string {
 	}
 	lines = append(lines, factLines(say.IgnoredFiles(c.Ignored, s.Units.Size))...)
 	lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
-	return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", t.Name))
+	return append(lines, "  "+hint.TaskRun.For(t.Name).Switch("--wait").Intro("follow it").String())
 }
 
 func runTaskEdit(s *session) error {

@@ -55,5 +55,5 @@ func (s *session) tidyingLines(t control.Tidied, success string) []string {
 	if !t.ChangesAnything() {
 		success = "Nothing was deleted on " + t.Appliance + "."
 	}
-	return withNext(s.withLosses(t.History, slices.Concat([]string{success}, factLines(say.Tidying(t)))...), t.Next)
+	return withNext(s.withLosses(t.History, slices.Concat([]string{success}, factLines(say.Tidying(t)))...), t.Next.Strings())
 }

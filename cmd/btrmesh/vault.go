@@ -9,9 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/bandwidth"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -195,25 +195,25 @@ func (s *session) addedVaultLines(c control.VaultChange) []string {
 func nextAfterAdding(c control.VaultChange) []string {
 	switch {
 	case c.Created && c.Known:
-		return []string{"To copy the shares now: sudo btrmesh sync"}
+		return []string{hint.Sync.Intro("To copy the shares now").String()}
 	case len(c.Vault.Shares) == 0:
 		return []string{protectHint(c.Vault.Name)}
 	case !c.Known:
-		resume := shell.Command("To copy to it again: sudo btrmesh protect --to %s", c.Vault.Name)
-		return append(step.Hints(step.Recover().Intro("To restore its shares")), resume)
+		resume := hint.Protect.With("--to", c.Vault.Name).Intro("To copy to it again")
+		return hint.List{step.Recover().Intro("To restore its shares"), resume}.Strings()
 	}
 	return nil
 }
 
 func protectHint(vault string) string {
-	return shell.Command("Next: sudo btrmesh protect --to %s --every 1h", vault)
+	return hint.Protect.With("--to", vault).With("--every", "1h").Intro("Next").String()
 }
 
 // offerConfirmation asks for the key that has just been printed, if someone is there to type it. It ends with the line next.
 func (s *session) offerConfirmation(vault, next string) error {
-	later := shell.Command("The vault counts as a copy once you have entered the key: sudo btrmesh vault confirm %s", vault)
+	later := hint.VaultConfirm.For(vault).Intro("The vault counts as a copy once you have entered the key")
 	if !s.interactive() {
-		return s.block(later, next)
+		return s.block(later.String(), next)
 	}
 	prompt := "Print or write down the sheet, then type the key from it (Enter: later)"
 	for {
@@ -222,13 +222,13 @@ func (s *session) offerConfirmation(vault, next string) error {
 			return err
 		}
 		if strings.TrimSpace(key) == "" {
-			return s.block(later, next)
+			return s.block(later.String(), next)
 		}
 		switch err := s.confirmVault(vault, key); {
 		case err == nil:
 			return s.block(next)
 		case problem.AsError(err).Code != problem.CodeWrongKey:
-			return problem.AsError(err).Hint(shell.Command("sudo btrmesh vault confirm %s", vault))
+			return problem.AsError(err).Hint(hint.VaultConfirm.For(vault))
 		}
 		prompt = "That is not the key. Compare your sheet with the one above, and type it again (Enter: later)"
 	}
@@ -260,7 +260,7 @@ func runVaultList(s *session) error {
 			notes = append(notes, "Total bandwidth to vault "+v.Name+" is limited to "+s.PlaceLimit(v.Limit())+".")
 		}
 		for _, w := range v.Warnings {
-			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints, func(hint string) string { return "  hint: " + hint }))
+			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints.Strings(), func(fix string) string { return "  hint: " + fix }))
 		}
 		shares := intCell(int64(len(v.Shares)))
 		shares.text = strconv.Itoa(len(v.Shares) - len(v.Parts))
@@ -269,7 +269,7 @@ func runVaultList(s *session) error {
 			intCell(v.DamagedSnapshots), s.bytes(&v.StoredBytes), s.bytes(v.FreeBytes), s.ago(v.CheckedAt),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, "There is no vault. To add one: sudo btrmesh vault add NAME LOCATION", notes...)
+	return s.list(a.Head, a.Raw, t, hint.VaultAdd.ForBlank("NAME").ForBlank("LOCATION").Intro("There is no vault. To add one").String(), notes...)
 }
 
 func runVaultSheet(s *session) error {

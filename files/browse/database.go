@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -210,7 +211,7 @@ func (t tree) refuseMix(dest destination, reason string) *problem.Error {
 	}
 	isSaved := h.browser.Save != nil && (h.browser.CheckSaved == nil || h.browser.CheckSaved(folder) == nil)
 	if isSaved && h.isOriginalPlace(dest) && dest.isPlainName() {
-		e = e.Hint(step.RollBack(folder, snapshot).Remark("returns the whole folder; stop its application first").String())
+		e = e.Hint(step.RollBack(folder, snapshot).Remark("returns the whole folder; stop its application first"))
 	}
 	subject, copyTo := h.subject(), dest.name
 	if database, isJournal := databaseOf(subject); isJournal && !dest.IsDir {
@@ -221,8 +222,8 @@ func (t tree) refuseMix(dest destination, reason string) *problem.Error {
 }
 
 // restoreBesideHint returns the command that restores a path under a new name beside dest.
-func restoreBesideHint(subject, snapshot, dest string) string {
-	return shell.Command("sudo btrmesh restore %s --at %s --to %s  # a whole copy beside it", subject, snapshot, dest+"."+snapshot)
+func restoreBesideHint(subject, snapshot, dest string) hint.Hint {
+	return hint.Restore.For(subject).With("--at", snapshot).With("--to", dest+"."+snapshot).Remark("a whole copy beside it")
 }
 
 // restoreJournals restores the journals of a database before the database itself, so that a repetition completes an

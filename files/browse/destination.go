@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
@@ -62,13 +63,10 @@ func (h *history) isOriginalPlace(dest destination) bool {
 }
 
 // missingCommand returns the command that restores only the missing files of the requested directory.
-func missingCommand(h *history, dest destination, req fileapi.RestoreFile) string {
-	command := shell.Command("sudo btrmesh restore %s", h.subject())
-	if req.At != "" {
-		command += shell.Command(" --at %s", req.At)
-	}
+func missingCommand(h *history, dest destination, req fileapi.RestoreFile) hint.Hint {
+	command := hint.Restore.For(h.subject()).With("--at", req.At)
 	if req.To != "" {
-		command += shell.Command(" --to %s", dest.name)
+		return command.With("--to", dest.name)
 	}
 	return command
 }
@@ -78,7 +76,7 @@ func (b *Browser) destinationPath(h *history, file filetree.Entry, req fileapi.R
 	switch {
 	case to == "" && h.share.Dir == "":
 		return "", problem.Usage("%s is not a live share here, so the restore needs a destination.", h.share.Name).
-			Hint("--to PATH")
+			Hint(hint.Again("--to", "PATH"))
 	case to == "":
 		return b.livePath(h, req), nil
 	case !path.IsAbs(to):

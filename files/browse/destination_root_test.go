@@ -116,7 +116,7 @@ func TestRestore_ExplainsProtectedDirectory(t *testing.T) {
 	}
 
 	// Follow the hint, with a private directory for /root and without the read-only mount.
-	hint := strings.NewReplacer(" /root/", " "+f.dir+"/outside/", etc, f.dir+"/real").Replace(problem.AsError(err).Hints[0])
+	hint := strings.NewReplacer(" /root/", " "+f.dir+"/outside/", etc, f.dir+"/real").Replace(problem.AsError(err).Hints[0].String())
 	restore, copying, _ := strings.Cut(hint, " && sudo ")
 	words := strings.Fields(restore)
 	after := func(word string) string { return words[slices.Index(words, word)+1] }

@@ -3,9 +3,9 @@ package browse
 import (
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 // The copies of one snapshot can differ, because a vault may leave files out. The record of the snapshot is that of its best
@@ -55,7 +55,7 @@ func (h *history) explainAbsence(e *problem.Error, lacking []*snapshot, elsewher
 		e = e.Fact("%s has it in snapshot %s", elsewhere[0].holder, elsewhere[0].snapshot.name)
 	}
 	e.Hints = nil
-	return e.Hint(shell.Command("to list the places that have it: sudo btrmesh file versions %s", h.subject()))
+	return e.Hint(hint.FileVersions.For(h.subject()).Intro("to list the places that have it"))
 }
 
 func (h *history) reasonForAbsence(lacking []*snapshot) string {

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -78,8 +79,8 @@ func (b *Browser) Find(ctx context.Context, req fileapi.FindFiles) (fileapi.File
 	}
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (fileapi.FileList, error) {
 		if err := h.checkExists(ctx); err != nil {
-			return fileapi.FileList{}, h.suggestNamesake(ctx, err, "", func(subject string) string {
-				return shell.Command("sudo btrmesh file find %s %s", subject, req.Pattern)
+			return fileapi.FileList{}, h.suggestNamesake(ctx, err, "", func(subject string) hint.Hint {
+				return hint.FileFind.For(subject, req.Pattern)
 			})
 		}
 		q := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true, After: shell.UnescapePath(req.After)}, Limit: limit + 1}

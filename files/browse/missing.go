@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -48,8 +49,8 @@ type refilling struct {
 	counted   map[string]bool   // the paths in the result
 	deletions deletions
 	failures  []string
-	hints     []string // for the databases among the failures
-	hasDamage bool     // a failure is due to unreadable data
+	hints     hint.List // for the databases among the failures
+	hasDamage bool      // a failure is due to unreadable data
 }
 
 // restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
@@ -376,8 +377,8 @@ func (f *refilling) finish() error {
 	if f.hasDamage {
 		e = e.Fact("--skip-damaged restores the readable files of a damaged folder")
 	}
-	for _, hint := range f.hints {
-		e = e.Hint(hint)
+	for _, fix := range f.hints {
+		e = e.Hint(fix)
 	}
 	return e
 }

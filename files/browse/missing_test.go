@@ -78,7 +78,7 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 		if err == nil {
 			t.Fatalf("%+v succeeded", req)
 		}
-		if e := problem.AsError(err); e.Code != problem.CodeFileUnchanged || !strings.Contains(e.Hints[0], "--at 20261201T120000Z --to") {
+		if e := problem.AsError(err); e.Code != problem.CodeFileUnchanged || !strings.Contains(e.Hints[0].String(), "--at 20261201T120000Z --to") {
 			t.Errorf("%+v: %s", req, e.Text())
 		}
 	}
@@ -120,7 +120,7 @@ func TestRestore_ExistingFolderHintsAtMissingFiles(t *testing.T) {
 	f := newFixture(t, "mkdir 'a b'")
 	f.shell(f.share, "mkdir 'a b'")
 	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/a b"})
-	if err == nil || !strings.HasPrefix(problem.AsError(err).Hints[0], "sudo btrmesh restore 'photos/a b'") {
+	if err == nil || !strings.HasPrefix(problem.AsError(err).Hints[0].String(), "sudo btrmesh restore 'photos/a b'") {
 		t.Errorf("error: %+v", err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -30,7 +31,7 @@ func (h *history) inNamesake(ctx context.Context, at string) string {
 
 // suggestNamesake returns err. If that reports a missing path or snapshot which a share of the same name has, its hint
 // becomes the command for the path there.
-func (h *history) suggestNamesake(ctx context.Context, err error, at string, command func(subject string) string) error {
+func (h *history) suggestNamesake(ctx context.Context, err error, at string, command func(subject string) hint.Hint) error {
 	e := problem.AsError(err)
 	if e.Code != problem.CodeFileNotFound && e.Code != problem.CodeSnapshotNotFound {
 		return err
@@ -39,16 +40,12 @@ func (h *history) suggestNamesake(ctx context.Context, err error, at string, com
 	if subject == "" {
 		return err
 	}
-	e.Hints = []string{command(subject)}
+	e.Hints = hint.List{command(subject)}
 	return e.Fact("another share of the same name has snapshots of %s", subject)
 }
 
 // restoreCommandFor returns the command that restores subject to the destination of req.
-func (h *history) restoreCommandFor(subject string, req fileapi.RestoreFile) string {
-	command := shell.Command("sudo btrmesh restore %s", subject)
-	if req.At != "" {
-		command += shell.Command(" --at %s", req.At)
-	}
+func (h *history) restoreCommandFor(subject string, req fileapi.RestoreFile) hint.Hint {
 	to := req.To
 	if to == "" && h.share.Dir != "" {
 		name := path.Join(h.share.Dir, h.path)
@@ -57,11 +54,5 @@ func (h *history) restoreCommandFor(subject string, req fileapi.RestoreFile) str
 		}
 		to = shell.EscapePath(name)
 	}
-	if to != "" {
-		command += shell.Command(" --to %s", to)
-	}
-	if req.DryRun {
-		command += " --dry-run"
-	}
-	return command
+	return hint.Restore.For(subject).With("--at", req.At).With("--to", to).SwitchIf("--dry-run", req.DryRun)
 }

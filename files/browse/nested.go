@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -114,7 +115,7 @@ func (h *history) hasSubvolumeAt(name string) bool {
 // becameDirectory is the warning for a deleted subvolume whose files were restored in its place.
 func (h *history) becameDirectory(p *part) string {
 	return "the nested subvolume " + shell.EscapePath(p.Path) + " came back as a plain directory, which is copied with its share. " +
-		shell.Command("To end its own tasks, run: sudo btrmesh task archive %s", path.Join(h.share.Path, p.Path))
+		hint.TaskArchive.For(path.Join(h.share.Path, p.Path)).Intro("To end its own tasks, run").String()
 }
 
 // leftEmpty is the warning for a nested subvolume that becomes an empty directory.

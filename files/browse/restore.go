@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -44,7 +45,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
-		return h.suggestNamesake(ctx, err, req.At, func(subject string) string { return h.restoreCommandFor(subject, req) })
+		return h.suggestNamesake(ctx, err, req.At, func(subject string) hint.Hint { return h.restoreCommandFor(subject, req) })
 	}
 	if req.Since != "" && !t.root.Entry.IsDir() {
 		return problem.Usage("--since needs a folder, and %s is a file.", h.subject())
@@ -151,7 +152,7 @@ func (r *restoring) shortfall(tense string) error {
 		}
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored, but not every place could be searched for its files.",
 			r.dest.name, tense).
-			Hint(missingCommand(r.history, r.dest, fileapi.RestoreFile{To: to}) + "  # once every place is available again")
+			Hint(missingCommand(r.history, r.dest, fileapi.RestoreFile{To: to}).Remark("once every place is available again"))
 	case r.history.isIncomplete() && r.status.MissingOnly:
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s in %s %s restored, but not every place could be searched.",
 			quantity.Count(r.status.MissingPaths, "missing path"), r.dest.name, pluralTense(tense, r.status.MissingPaths)).
@@ -159,7 +160,7 @@ func (r *restoring) shortfall(tense string) error {
 	case r.history.isIncomplete():
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
 			r.dest.name, tense, r.root.snapshot.name).
-			Hint(shell.Command("sudo btrmesh file versions %s  # once every place is available again", r.history.subject()))
+			Hint(hint.FileVersions.For(r.history.subject()).Remark("once every place is available again"))
 	default:
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 )
@@ -55,17 +56,12 @@ func (t tree) checkSandbox(dest destination, req fileapi.RestoreFile) (room, err
 func (t tree) detour(dest destination, req fileapi.RestoreFile, reason string) error {
 	snapshot := t.root.snapshot.name
 	via := path.Join(detourDir, "restored-"+snapshot+"-"+path.Base(dest.name))
-	command := shell.Command("sudo btrmesh restore %s --at %s --to %s", t.history.subject(), snapshot, via)
-	if req.AllowMissing {
-		command += " --allow-missing"
-	}
-	if req.SkipDamaged {
-		command += " --skip-damaged"
-	}
-	existing := "--no-clobber"
+	restore := hint.Restore.For(t.history.subject()).With("--at", snapshot).With("--to", via).
+		SwitchIf("--allow-missing", req.AllowMissing).SwitchIf("--skip-damaged", req.SkipDamaged)
+	copyOver := hint.Shell("sudo cp -aT --no-clobber")
 	if req.Overwrite {
-		existing = "--backup=numbered"
+		copyOver = hint.Shell("sudo cp -aT --backup=numbered")
 	}
-	command += " && sudo cp -aT " + existing + shell.Command(" %s %s", shell.UnescapePath(via), shell.UnescapePath(dest.name))
+	command := restore.Then(copyOver.For(shell.UnescapePath(via), shell.UnescapePath(dest.name)))
 	return fail.BadDestination(dest.name, reason).Fact("restore to %s, copy from there, and delete that copy afterwards", via).Hint(command)
 }

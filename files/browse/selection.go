@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -111,14 +112,14 @@ func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []s
 // onlyUnfinished returns the error for a path that no snapshot but an unfinished one has.
 func onlyUnfinished(subject string, s *snapshot) *problem.Error {
 	return problem.Errorf(problem.CodeFileNotFound, "%s is only in snapshot %s, which was taken during an unfinished rollback.",
-		subject, s.name).Hint(shell.Command("--at %s  # to use that snapshot anyway", s.name))
+		subject, s.name).Hint(useAnyway(s.name))
 }
 
 // refuseUncertain returns the error for a request that must not proceed with a snapshot that may be the wrong one.
 func (t tree) refuseUncertain() *problem.Error {
 	name := t.root.snapshot.name
 	return problem.Errorf(problem.CodePeerUnreachable, "%s was found in snapshot %s, but a newer one may exist. Nothing was restored.",
-		t.history.subject(), name).Hint(shell.Command("--at %s  # to use that snapshot anyway", name))
+		t.history.subject(), name).Hint(useAnyway(name))
 }
 
 // passOverDamage selects the newest snapshot with an intact copy of the path, if there is one.
@@ -201,4 +202,8 @@ func (s selection) escape(paths []string) []string {
 // follows reports whether s is newer than the snapshot with the given name.
 func (h *history) follows(s *snapshot, name string) bool {
 	return slices.ContainsFunc(h.snapshots, func(other *snapshot) bool { return other.name == name && other.age > s.age })
+}
+
+func useAnyway(snapshot string) hint.Hint {
+	return hint.Again("--at", snapshot).Remark("to use that snapshot anyway")
 }

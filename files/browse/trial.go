@@ -16,6 +16,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -128,7 +129,7 @@ func (b *Browser) chooseTrial(ctx context.Context, req fileapi.TestRestore) (tri
 		first = cmp.Or(first, err)
 	}
 	if first == nil {
-		first = problem.Errorf(problem.CodeFileNotFound, "no share of this appliance has a copy yet.").Hint("sudo btrmesh protect")
+		first = problem.Errorf(problem.CodeFileNotFound, "no share of this appliance has a copy yet.").Hint(hint.Protect)
 	}
 	return trial{}, first
 }

@@ -8,8 +8,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 // equalsLive reports whether the live share has the selected file, readable and with the same attributes.
@@ -58,8 +58,8 @@ func (b *Browser) sameAsLive(dest string, previous *snapshot) *problem.Error {
 	taken := previous.taken.In(b.Now.Location()).Format(time.DateTime)
 	return problem.Errorf(problem.CodeFileUnchanged, "%s is the same as its newest version. Nothing was restored.", dest).
 		Fact("the previous version is in the snapshot of %s", taken).
-		Hint(shell.Command("sudo btrmesh restore %s --at %s --to %s", dest, previous.name, dest+".previous")).
-		Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", dest, previous.name))
+		Hint(hint.Restore.For(dest).With("--at", previous.name).With("--to", dest+".previous")).
+		Hint(hint.Restore.For(dest).With("--at", previous.name).Switch("--overwrite"))
 }
 
 // checkDiffers looks at a request for the newest version of a path in its original place. It reports whether

@@ -7,7 +7,7 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/fileapi"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 )
 
 // maxCompared is the size of the largest file that Versions reads to tell two versions apart.
@@ -22,8 +22,8 @@ func (b *Browser) Versions(ctx context.Context, req fileapi.FileRequest) ([]file
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []fileapi.FileVersion, _ error) {
 		_, all, err := h.locate(ctx, "")
 		if err != nil {
-			return nil, h.suggestNamesake(ctx, err, "", func(subject string) string {
-				return shell.Command("sudo btrmesh file versions %s", subject)
+			return nil, h.suggestNamesake(ctx, err, "", func(subject string) hint.Hint {
+				return hint.FileVersions.For(subject)
 			})
 		}
 		h.needAll()

@@ -2,7 +2,9 @@ package fail
 
 import (
 	"fmt"
+	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -22,9 +24,9 @@ func FileExists(path string) *problem.Error {
 }
 
 // FolderExists is like FileExists for a directory. restoreMissing is the command that restores only its missing files.
-func FolderExists(path, restoreMissing string) *problem.Error {
+func FolderExists(path string, restoreMissing hint.Hint) *problem.Error {
 	e := FileExists(path)
-	e.Hints = append([]string{restoreMissing + "  # only the missing files"}, e.Hints...)
+	e.Hints = slices.Insert(e.Hints, 0, restoreMissing.Remark("only the missing files"))
 	return e
 }
 

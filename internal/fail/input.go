@@ -1,6 +1,9 @@
 package fail
 
-import "btrmesh/internal/problem"
+import (
+	"btrmesh/internal/hint"
+	"btrmesh/internal/problem"
+)
 
 // AmbiguousName reports that a name matches several things of one kind.
 func AmbiguousName(name, kind string, found []string) *problem.Error {
@@ -33,8 +36,8 @@ func BadLanes(lanes string) *problem.Error {
 }
 
 // BadName reports an invalid name. kind includes its article, and cause may be nil.
-func BadName(kind, name string, cause error, hint string) *problem.Error {
-	return problem.Fail(problem.CodeBadName, "kind", kind, "name", name, "why", cause, "cures", hint)
+func BadName(kind, name string, cause error, fix hint.Hint) *problem.Error {
+	return problem.Fail(problem.CodeBadName, "kind", kind, "name", name, "why", cause).Hint(fix)
 }
 
 // BadRate reports an invalid value for the rate limit named what.
@@ -68,11 +71,11 @@ func NoTaskDelete(task string) *problem.Error {
 }
 
 // UnknownCommand reports an unknown command. near is a similar one, if any.
-func UnknownCommand(command, near, hint string) *problem.Error {
-	return problem.Fail(problem.CodeUnknownCommand, "command", command, "near", near, "cures", hint)
+func UnknownCommand(command, near string, fix hint.Hint) *problem.Error {
+	return problem.Fail(problem.CodeUnknownCommand, "command", command, "near", near).Hint(fix)
 }
 
 // UnknownFlag reports an unknown flag. near is a similar one, if any.
-func UnknownFlag(command, flag, near, hint string) *problem.Error {
-	return problem.Fail(problem.CodeUnknownFlag, "command", command, "flag", flag, "near", near, "cures", hint)
+func UnknownFlag(command, flag, near string, fix hint.Hint) *problem.Error {
+	return problem.Fail(problem.CodeUnknownFlag, "command", command, "flag", flag, "near", near).Hint(fix)
 }

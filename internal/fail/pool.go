@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -46,8 +47,8 @@ func RemotePoolAbsent(from, reason string) *problem.Error {
 }
 
 // PoolAbsent reports that a local pool is unavailable.
-func PoolAbsent(reason string, hints []string) *problem.Error {
-	return problem.Fail(problem.CodePoolAbsent, "why", reason, "cures", hints)
+func PoolAbsent(reason string, hints hint.List) *problem.Error {
+	return problem.Fail(problem.CodePoolAbsent, "why", reason).Hint(hints...)
 }
 
 // PoolNotFound reports an unknown pool and lists the known ones.
@@ -69,8 +70,7 @@ func ShareExists(pool, share, path, aside, free string) *problem.Error {
 // FolderHasName is like ShareExists for a name that an ordinary folder has.
 func FolderHasName(pool, folder, path, aside, free string) *problem.Error {
 	return problem.Errorf(problem.CodeShareExists, "pool %s already has a folder %q.", pool, folder).
-		Fact("to use that name, rename the folder first: %s", shell.Command("sudo mv -T %s %s", path, aside)).
-		Hint(shell.Command("--as %s", free))
+		Hint(hint.Again("--as", free), hint.Shell("sudo mv -T", path, aside).Intro("to use that name, rename the folder first"))
 }
 
 // ShareGone reports that a share no longer exists.
@@ -97,7 +97,7 @@ func ShareShadowed(share string) *problem.Error {
 // ShareNameTooLong reports a share whose name does not fit in a directory name on the target.
 func ShareNameTooLong(share string) *problem.Error {
 	return problem.Usage("the name of share %.60q... is too long for a replica.", share).
-		Fact("the limit is 255 bytes, and each slash counts as 3; move the share to a shorter path with sudo mv")
+		Fact("the limit is 255 bytes, and each slash counts as 3; move the share to a shorter path")
 }
 
 // FileUnreadable reports that a file of a share is damaged on the source.

@@ -3,6 +3,7 @@ package fail
 import (
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -12,16 +13,15 @@ func NotPromoted(replica string) *problem.Error {
 }
 
 // SnapshotModified reports that the newest snapshot changed after it was received.
-func SnapshotModified(replica, snapshot, reason, hint string) *problem.Error {
+func SnapshotModified(replica, snapshot, reason string, fix hint.Hint) *problem.Error {
 	return problem.Fail(problem.CodeReplicaDamaged,
-		"replica", replica, "snapshot", snapshot, "why", reason, "cures", hint)
+		"replica", replica, "snapshot", snapshot, "why", reason).Hint(fix)
 }
 
 // ReplicaDiffers reports the differences that a verification found and the disks at fault.
-func ReplicaDiffers(replica, source, snapshot, count string, found, fault, hints, fileHints []string) *problem.Error {
+func ReplicaDiffers(replica, source, snapshot, count string, found, fault []string, hints hint.List) *problem.Error {
 	return problem.Fail(problem.CodeReplicaDamaged,
-		"replica", replica, "source", source, "snapshot", snapshot, "count", count, "found", found, "fault", fault, "cures", hints,
-		"file_hints", fileHints)
+		"replica", replica, "source", source, "snapshot", snapshot, "count", count, "found", found, "fault", fault).Hint(hints...)
 }
 
 // ReplicaRelayed reports that a task relays a replica that was to be deleted.

@@ -1,9 +1,9 @@
 package fail
 
 import (
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 )
 
 // LeavesPartsEmpty is the fact about missing parts that does not hold for a change in place.
@@ -23,14 +23,14 @@ func PartsMissing(subject, snapshot string, paths []string) *problem.Error {
 func PartsUnverified(replica, snapshot string, count int, paths string) *problem.Error {
 	e := problem.Errorf(problem.CodePartMissing, "this appliance has no copy of %s in snapshot %s of %s: %s.",
 		quantity.Count(int64(count), "nested subvolume"), snapshot, replica, paths)
-	return e.Fact("--allow-missing checks only the rest").Hint("btrmesh status")
+	return e.Fact("--allow-missing checks only the rest").Hint(hint.Status)
 }
 
 // PartReplaced reports that the replica of a nested subvolume has moved on to another subvolume, so the
 // source has nothing to compare with.
 func PartReplaced(replica, path, source, task string) *problem.Error {
 	return problem.Errorf(problem.CodePartMissing, "%s was replaced after the newest snapshot of %s, so it cannot be tested.", path, replica).
-		Hint(shell.Command("on %s: sudo btrmesh task run %s --wait", source, task))
+		Hint(hint.TaskRun.For(task).Switch("--wait").On(source))
 }
 
 // SnapshotDamaged reports that a restore found no intact copy. files may be empty.

@@ -1,6 +1,7 @@
 package fail
 
 import (
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -17,7 +18,7 @@ func NameTakenOnRockstor(name, holder, free string) *problem.Error {
 
 // NameLostOnRockstor is like NameTakenOnRockstor for the read-only share at a path, which is to become writable again.
 func NameLostOnRockstor(name, holder, path, freePath string) *problem.Error {
-	return takenOnRockstor(name, holder).Hint(shell.Command("rename the read-only share first: sudo mv -T %s %s", path, freePath))
+	return takenOnRockstor(name, holder).Hint(hint.Shell("sudo mv -T %s %s", path, freePath).Intro("rename the read-only share first"))
 }
 
 // NameUnreadableOnRockstor reports that Rockstor could not parse the path of a new share.
@@ -29,5 +30,5 @@ func NameUnreadableOnRockstor(name, free string) *problem.Error {
 
 // suggestName also gives the name as a fact, because forms do not show hints about flags.
 func suggestName(e *problem.Error, free string) *problem.Error {
-	return e.Fact("the name %q would work", free).Hint(shell.Command("--as %s", free))
+	return e.Fact("the name %q would work", free).Hint(hint.Again("--as", free))
 }

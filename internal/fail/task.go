@@ -5,14 +5,14 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 )
 
 // HookFailed reports that a hook prevented a snapshot.
-func HookFailed(hook string, cause error, output, hint string) *problem.Error {
-	return problem.Fail(problem.CodeHookFailed, "hook", hook, "why", cause, "said", output, "cures", hint)
+func HookFailed(hook string, cause error, output string, fix hint.Hint) *problem.Error {
+	return problem.Fail(problem.CodeHookFailed, "hook", hook, "why", cause, "said", output).Hint(fix)
 }
 
 // ShareReplaced reports that an unrelated subvolume has the name of a task's share.
@@ -31,8 +31,8 @@ func NotRunning(what string) *problem.Error {
 }
 
 // OperationRunning reports that a conflicting restore or verification is running.
-func OperationRunning(running, hint string) *problem.Error {
-	return problem.Fail(problem.CodeOperationRunning, "running", running, "cures", hint)
+func OperationRunning(running string, fix hint.Hint) *problem.Error {
+	return problem.Fail(problem.CodeOperationRunning, "running", running).Hint(fix)
 }
 
 // RunCancelled reports that an awaited run was cancelled.
@@ -100,8 +100,8 @@ func PoolWithSpace(name string, freeBytes uint64) string {
 func ShareUndecided(share, task string) *problem.Error {
 	return problem.Errorf(problem.CodeNoCommonSnapshot, "two shares have been called %s, and its new subvolume could continue either.", share).
 		Fact("nothing is copied or pruned until you decide").
-		Hint(shell.Command("sudo btrmesh task run %s --full  # if it continues the share of this task", task)).
-		Hint(shell.Command("sudo btrmesh task archive %s  # if it does not", task))
+		Hint(hint.TaskRun.For(task).Switch("--full").Remark("if it continues the share of this task")).
+		Hint(hint.TaskArchive.For(task).Remark("if it does not"))
 }
 
 // TasksOfShare returns the tasks of a share if err says that its name selects several.

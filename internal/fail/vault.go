@@ -3,8 +3,8 @@ package fail
 import (
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 // VaultOnSource reports that the directory of a vault is on the disks that it is meant to protect.
@@ -27,10 +27,10 @@ func VaultLocked(vault, host string, since time.Time) *problem.Error {
 func VaultFull(vault string) *problem.Error { return problem.Fail(problem.CodeNoSpace, "vault", vault) }
 
 // RemountHints make the file system at a mount point writable again.
-func RemountHints(mountPoint string) []string {
-	return []string{
-		shell.Command("sudo mount -o remount,rw %s", mountPoint),
-		"if that fails, look for errors of the disk, and repair or replace it: sudo dmesg | tail",
+func RemountHints(mountPoint string) hint.List {
+	return hint.List{
+		hint.Shell("sudo mount -o remount,rw %s", mountPoint),
+		hint.Shell("sudo dmesg | tail").Intro("if that fails, look for errors of the disk, and repair or replace it"),
 	}
 }
 
@@ -49,14 +49,14 @@ func GuestNotFound(guest string) *problem.Error {
 func VaultKeyRevoked(vault string) *problem.Error {
 	return problem.Errorf(problem.CodeWrongKey,
 		"the recovery sheet no longer opens vault %s, because its key was changed or removed. The vault does not count as a copy.", vault).
-		Hint(shell.Command("to enter its new password: sudo btrmesh vault confirm %s", vault)).
-		Hint(shell.Command("to get a new sheet instead: sudo btrmesh vault rekey %s", vault))
+		Hint(hint.VaultConfirm.For(vault).Intro("to enter its new password")).
+		Hint(hint.VaultRekey.For(vault).Intro("to get a new sheet instead"))
 }
 
 // VaultNotAdded reports a location that was given in the place of a vault's name.
 func VaultNotAdded(location string) *problem.Error {
 	return problem.Usage("first add a vault at %s, and then give its name as the target.", location).
-		Hint(shell.Command("sudo btrmesh vault add NAME %s", location))
+		Hint(hint.VaultAdd.ForBlank("NAME").For(location))
 }
 
 // HostKeyNeeded asks the owner to confirm the fingerprint of an SSH server. problem is a sentence without its full stop.

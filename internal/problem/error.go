@@ -8,24 +8,26 @@ import (
 	"maps"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 )
 
-// Error is a user-facing error. Msg says what failed, Facts add one detail per line, and Hints are commands
-// that may fix it. A hint to run on another machine begins with "on APPLIANCE: ". The text is derived from
-// Code and Args, which are the parts that are stored and sent to peers. Code, Exit and the keys of Args are
-// stable.
+// Error is a user-facing error. Msg says what failed, Facts add one detail per line, and Hints may fix it. They are derived from
+// Code and Args, which are the parts that are sent to peers. Code, Exit and the keys of Args are stable.
 type Error struct {
 	Code  string            `json:"code"`
 	Exit  int               `json:"exit"`
 	Msg   string            `json:"message"`
 	Facts []string          `json:"facts,omitempty"`
-	Hints []string          `json:"hints,omitempty"`
+	Hints hint.List         `json:"hints,omitempty"`
 	Args  map[string]string `json:"args,omitempty"`
+
+	added hint.List // the hints that the declaration of Code does not have
 }
 
 // Fail returns the error for code. args alternates names and values. A value may be a string, a []string, a
@@ -71,20 +73,14 @@ func Explain(code string, args map[string]string) *Error {
 		e.Args = args
 		return e
 	}
-	e := &Error{Code: code, Exit: ExitFailure, Args: args}
-	known := false
-	oneOff := len(args) == 1 && args["text"] != "" // from Errorf
-	for _, r := range table {
-		if r.code != code && r.code != "" {
+	declared := declarationOf(code)
+	e := &Error{Code: code, Exit: declared.Exit, Args: args}
+	isOneOff := len(args) == 1 && args["text"] != ""
+	for _, f := range slices.Concat(declared.forms, fallbacks) {
+		if isOneOff && f.text != oneOff.text {
 			continue
 		}
-		if !known && r.code != "" {
-			e.Exit, known = r.exit, true
-		}
-		if oneOff && !strings.Contains(r.text, "{text}") {
-			continue
-		}
-		if e.render(r.text) {
+		if e.render(f) {
 			return e
 		}
 	}
@@ -92,54 +88,60 @@ func Explain(code string, args map[string]string) *Error {
 	return e
 }
 
-// render fills e from a template. It returns false if the first line needs a missing argument.
-func (e *Error) render(text string) bool {
-	for i, line := range strings.Split(text, "\n") {
-		line, isHint := strings.CutPrefix(line, "hint: ")
-		all, ok := e.fill(line, isHint)
-		switch {
-		case i == 0 && !ok:
-			return false
-		case i == 0:
-			e.Msg = strings.Join(all, "\n")
-		case isHint:
-			e.Hints = append(e.Hints, all...)
-		default:
-			e.Facts = append(e.Facts, all...)
+// WithArgs returns a copy of e that is explained by other arguments.
+func (e *Error) WithArgs(args map[string]string) *Error {
+	return Explain(e.Code, args).Hint(e.added...)
+}
+
+// render fills e from a form. It returns false if the message needs a missing argument.
+func (e *Error) render(f form) bool {
+	message, facts, _ := strings.Cut(f.text, "\n")
+	text, isComplete := e.fill(message)
+	if !isComplete {
+		return false
+	}
+	e.Msg = text
+	for fact := range strings.Lines(facts) {
+		if text, isComplete := e.fill(strings.TrimSuffix(fact, "\n")); isComplete {
+			e.Facts = append(e.Facts, strings.Split(text, "\n")...)
+		}
+	}
+	for _, h := range f.hints {
+		hasAll := true
+		h = h.Expand(func(word string) string {
+			text, isComplete := e.fill(word)
+			hasAll = hasAll && isComplete
+			return text
+		})
+		if hasAll {
+			e.Hints = append(e.Hints, h)
 		}
 	}
 	return true
 }
 
-// placeholder matches an argument reference in a template.
-var placeholder = regexp.MustCompile(`\{'?\w+'?\}`)
+// placeholder matches an argument reference in a form.
+var placeholder = regexp.MustCompile(`\{\w+\}`)
 
 // flatPrefix before the name of an argument turns a nested share's name into one for the top of a pool.
 const flatPrefix = "flat_"
 
-// fill substitutes arguments into line and reports whether all were present. A line that consists of one
-// placeholder expands to one line per list item.
-func (e *Error) fill(line string, isHint bool) ([]string, bool) {
-	isComplete := true
-	text := placeholder.ReplaceAllStringFunc(line, func(name string) string {
-		key, isFlat := strings.CutPrefix(strings.Trim(name, "{'}"), flatPrefix)
+// fill substitutes arguments into line and reports whether all were present.
+func (e *Error) fill(line string) (text string, isComplete bool) {
+	isComplete = true
+	text = placeholder.ReplaceAllStringFunc(line, func(name string) string {
+		key, isFlat := strings.CutPrefix(strings.Trim(name, "{}"), flatPrefix)
 		value := e.Args[key]
 		if isFlat {
 			value = strings.ReplaceAll(value, "/", "-")
 		}
 		isComplete = isComplete && value != ""
-		switch {
-		case name == line:
+		if name == line {
 			return value
-		case isHint, name[1] == '\'':
-			value = shell.Operand(value)
 		}
 		return strings.ReplaceAll(value, "\n", ", ")
 	})
-	if !isComplete {
-		return nil, false
-	}
-	return strings.Split(text, "\n"), true
+	return text, isComplete
 }
 
 // Errorf returns an error with a one-off message that is not in the table.
@@ -159,11 +161,15 @@ func (e *Error) Fact(format string, args ...any) *Error {
 	return e
 }
 
-// Hint appends a suggested command and returns e. The caller must quote names in it; see shell.Operand.
-func (e *Error) Hint(command string) *Error {
-	e.Hints = append(e.Hints, command)
+// Hint appends the hints that are not zero, and returns e.
+func (e *Error) Hint(hints ...hint.Hint) *Error {
+	e.Hints = append(e.Hints, hint.Given(hints...)...)
+	e.added = append(e.added, hint.Given(hints...)...)
 	return e
 }
+
+// Added returns the hints that Explain cannot derive from the code and the arguments of e.
+func (e *Error) Added() hint.List { return e.added }
 
 // Text returns the lines for a terminal, each ended by a newline. Control
 // characters, which may come from a peer, are taken out.
@@ -173,8 +179,8 @@ func (e *Error) Text() string {
 	for _, fact := range e.Facts {
 		fmt.Fprintf(&b, "  %s\n", shell.Plain(fact))
 	}
-	for _, hint := range e.Hints {
-		fmt.Fprintf(&b, "btrmesh: hint: %s\n", shell.Plain(hint))
+	for _, fix := range e.Hints {
+		fmt.Fprintf(&b, "btrmesh: hint: %s\n", shell.Plain(fix.String()))
 	}
 	return b.String()
 }

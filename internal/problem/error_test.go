@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -50,8 +51,8 @@ func TestFail_SelectsTemplate(t *testing.T) {
 		{problem.Fail(problem.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task",
 			"photos-nas-b", "since", time.Time{}), 6, "photos already replicates to nas-b:tank (task photos-nas-b).\n" +
 			"hint: btrmesh task list"},
-		{problem.Fail(problem.CodePoolAbsent, "why", "pool tank is not mounted", "cures",
-			[]string{"sudo mount /a", "sudo mount /b"}), 6, "pool tank is not mounted.\nhint: sudo mount /a\n" +
+		{problem.Fail(problem.CodePoolAbsent, "why", "pool tank is not mounted").
+			Hint(hint.Shell("sudo mount /a"), hint.Hint{}, hint.Shell("sudo mount /b")), 6, "pool tank is not mounted.\nhint: sudo mount /a\n" +
 			"hint: sudo mount /b"},
 		{problem.Fail(problem.CodeBadName, "kind", "a policy", "name", ""), 2, "a policy needs a name."},
 		{problem.Fail(problem.CodeTimeout, "limit", 10*time.Second), 124, "the daemon did not answer within 10s."},

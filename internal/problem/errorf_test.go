@@ -6,9 +6,9 @@ import (
 )
 
 func TestErrorf_TextIsNotHiddenByTemplate(t *testing.T) {
-	for _, row := range table {
-		if got := Errorf(row.code, "the exact reason").Msg; !strings.Contains(got, "the exact reason") {
-			t.Errorf("%s: %s", row.code, got)
+	for _, row := range declarations {
+		if got := Errorf(row.Code, "the exact reason").Msg; !strings.Contains(got, "the exact reason") {
+			t.Errorf("%s: %s", row.Code, got)
 		}
 	}
 }

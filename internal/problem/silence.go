@@ -3,10 +3,13 @@ package problem
 import (
 	"cmp"
 	"context"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"btrmesh/internal/hint"
 )
 
 // Silence records an unreachable appliance or an unreadable pool in the response to a mesh-wide query.
@@ -16,11 +19,14 @@ type Silence struct {
 	Reason    string    `json:"reason,omitempty"`  // "offline", "no answer within 2s"
 	AsOf      time.Time `json:"as_of,omitzero"`    // time of the cached data shown; zero if there is none
 	RetryAt   time.Time `json:"retry_at,omitzero"` // when the lock that blocks a vault expires; only in the plan of a recovery
-	Hint      string    `json:"hint,omitempty"`    // removes that lock earlier
+	Hint      hint.Hint `json:"hint,omitzero"`     // removes that lock earlier
 
 	// Incomplete is set by the file routes if the place may have snapshots that would change the answer.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
+
+// Equal reports whether s and other describe the same gap.
+func (s Silence) Equal(other Silence) bool { return reflect.DeepEqual(s, other) }
 
 // silencesKey is the context key of an answer's silences.
 type silencesKey struct{}

@@ -26,11 +26,14 @@ func Command(format template, args ...string) string {
 
 // Operand quotes a name or path. It prefixes "./" to one that begins with a
 // dash, which would otherwise be parsed as a flag.
-func Operand(name string) string {
+func Operand(name string) string { return Quote(WithoutDash(name)) }
+
+// WithoutDash is like Operand, without the quoting.
+func WithoutDash(name string) string {
 	if strings.HasPrefix(name, "-") {
-		name = "./" + name
+		return "./" + name
 	}
-	return Quote(name)
+	return name
 }
 
 // Words returns names as the operands of a command.

@@ -1,141 +1,92 @@
-// Package step describes the commands that btrmesh recommends, and renders them as hints that are safe to paste.
+// Package step has the hints that recover, roll back or move shares, and those that give something up.
 //
-// No other package spells out a command that recovers, rolls back or moves shares. Package advice chooses the steps that depend
-// on the state of a share. A command builds one itself only to repeat, resume or undo its own work, or if no share is known yet.
+// No other package builds them. Package advice chooses the steps that depend on the state of a share. A command takes one
+// itself only to repeat, resume or undo its own work, or if no share is known yet.
 package step
 
-import (
-	"slices"
-	"strings"
+import "btrmesh/internal/hint"
 
-	"btrmesh/internal/shell"
-)
+// Recover restores lost shares from the known places.
+func Recover(shares ...string) hint.Hint { return hint.Recover.For(shares...) }
 
-// Step is a command for the owner to run. Its methods return changed copies.
-type Step struct {
-	Action    Action
-	Appliance string   // to run it on; empty for the one that shows it
-	Operands  []string // usually shares; none means all
-	Argument  string   // the appliance, location or snapshot that the action takes
-
-	options []option
-	line    string // of Other
-	intro   string
-	remark  string
+// RecoverFrom first adds a vault, a disk or an invite. With an empty location, it equals Recover.
+func RecoverFrom(location string, shares ...string) hint.Hint {
+	return Recover(shares...).With("--from", location)
 }
 
-// Option is a flag that several actions accept.
-type Option string
+// RecoverFromAny is like RecoverFrom, for a vault or disk whose location only the owner knows.
+func RecoverFromAny() hint.Hint { return hint.Recover.WithBlank("--from", "LOCATION") }
 
-// The options.
-const (
-	AllowMissing Option = "--allow-missing"
-	SkipDamaged  Option = "--skip-damaged"
-	Copied       Option = "--copied"
-	DryRun       Option = "--dry-run"
-	Yes          Option = "--yes"
-	Pool         Option = "--pool"
-	AsOf         Option = "--as-of"
-	At           Option = "--at"
-)
+// TestRecovery rehearses a recovery from one place.
+func TestRecovery(place string) hint.Hint { return hint.Recover.Switch("--test").With("--from", place) }
 
-type option struct {
-	name  Option
-	value string
+// TestRecoveryFromAny is to TestRecovery what RecoverFromAny is to RecoverFrom.
+func TestRecoveryFromAny() hint.Hint {
+	return hint.Recover.Switch("--test").WithBlank("--from", "LOCATION")
 }
 
-// Location stands for a vault or disk whose address only the owner knows.
-const Location = "LOCATION"
-
-// Command returns a step for a command without an Action of its own. line must come from package shell.
-func Command(line string) Step { return Step{Action: Other, line: line} }
-
-// On sets the appliance.
-func (s Step) On(appliance string) Step {
-	s.Appliance = appliance
-	return s
+// RollBack returns a share or folder to a snapshot.
+func RollBack(share, snapshot string) hint.Hint {
+	return hint.Rollback.For(share).With("--to", snapshot)
 }
 
-// Intro sets the words before the command, such as "to undo it" or "then,".
-func (s Step) Intro(text string) Step {
-	s.intro = text
-	return s
+// RollBackAlarm returns shares to their state before a mass change.
+func RollBackAlarm(shares ...string) hint.Hint {
+	return hint.Rollback.For(shares...).Switch("--before-alarm")
 }
 
-// Remark sets the comment after the command. It must be one line.
-func (s Step) Remark(text string) Step {
-	s.remark = text
-	return s
+// UndoRollback returns shares to their state before the last rollback.
+func UndoRollback(shares ...string) hint.Hint { return hint.Rollback.For(shares...).Switch("--undo") }
+
+// ResumeRollback finishes an interrupted rollback or failback.
+func ResumeRollback(share string) hint.Hint { return hint.Rollback.For(share).Switch("--resume") }
+
+// move applies a command to some shares or, without any, to all.
+func move(command hint.Hint, shares []string) hint.Hint {
+	return command.For(shares...).SwitchIf("--all", len(shares) == 0)
 }
 
-// With adds an option, unless its value is empty.
-func (s Step) With(name Option, value string) Step {
-	if value != "" {
-		s.options = append(slices.Clip(s.options), option{name, value})
-	}
-	return s
+// HandOver makes shares read-only and sends their last changes.
+func HandOver(to string, shares ...string) hint.Hint {
+	return move(hint.Handover, shares).With("--to", to)
 }
 
-// Switch adds an option without a value, if isSet.
-func (s Step) Switch(name Option, isSet bool) Step {
-	if isSet {
-		s.options = append(slices.Clip(s.options), option{name: name})
-	}
-	return s
+// Leave gives shares up in favour of their stand-in.
+func Leave(to string, shares ...string) hint.Hint {
+	return HandOver(to, shares...).Switch("--for-good")
 }
 
-// String returns the hint.
-func (s Step) String() string { return s.render(shell.Operand) }
-
-// Template is like String, for a step whose names are the variables of a message. It leaves the quoting to the message.
-func (s Step) Template() string { return s.render(func(variable string) string { return variable }) }
-
-func (s Step) render(quote func(string) string) string {
-	hint := s.commandLine(quote)
-	if s.remark != "" {
-		hint += "  # " + s.remark
-	}
-	prefix := strings.TrimSuffix(s.intro, ",")
-	if s.Appliance != "" {
-		prefix = strings.TrimSpace(s.intro + " on " + s.Appliance)
-	}
-	if prefix == "" {
-		return hint
-	}
-	return prefix + ": " + hint
+// FailOver makes the copies of another appliance's shares live.
+func FailOver(from string, shares ...string) hint.Hint {
+	return move(hint.Failover, shares).With("--from", from)
 }
 
-func (s Step) commandLine(quote func(string) string) string {
-	if s.Action == Other {
-		return s.line
-	}
-	form := syntaxes[s.Action]
-	words := []string{"sudo btrmesh", form.command}
-	for _, operand := range s.Operands {
-		words = append(words, quote(operand))
-	}
-	if len(s.Operands) == 0 && form.hasAll {
-		words = append(words, "--all")
-	}
-	if s.Argument != "" {
-		words = append(words, form.flag, quote(s.Argument))
-	}
-	if form.mode != "" {
-		words = append(words, form.mode)
-	}
-	for _, o := range s.options {
-		words = append(words, string(o.name))
-		if o.value != "" {
-			words = append(words, quote(o.value))
-		}
-	}
-	return strings.Join(words, " ")
+// UndoFailover ends a failover in favour of the shares' home.
+func UndoFailover(home string, shares ...string) hint.Hint {
+	return FailOver(home, shares...).Switch("--undo")
 }
 
-// Hints renders steps.
-func Hints(steps ...Step) (hints []string) {
-	for _, s := range steps {
-		hints = append(hints, s.String())
-	}
-	return hints
+// FailBack takes shares back from their stand-in.
+func FailBack(from string, shares ...string) hint.Hint {
+	return move(hint.Failback, shares).With("--from", from)
+}
+
+// Adopt accepts the disk that is mounted in the place of a pool.
+func Adopt(pool string) hint.Hint { return hint.PoolAdopt.For(pool) }
+
+// AdoptCopies accepts a disk to which the owner has copied the shares of a pool, and continues them.
+func AdoptCopies(pool string) hint.Hint { return Adopt(pool).Switch("--copied") }
+
+// InviteSuccessor prints an invite for the appliance that replaces a lost one.
+func InviteSuccessor(lost string) hint.Hint { return hint.ApplianceReplace.For(lost) }
+
+// Replace gives the copies of a lost appliance to a member.
+func Replace(lost, successor string) hint.Hint { return hint.ApplianceReplace.For(lost, successor) }
+
+// ReplaceAny is like Replace, for appliances that the owner names.
+func ReplaceAny() hint.Hint { return hint.ApplianceReplace.ForBlank("OLD").ForBlank("NEW") }
+
+// ReplaceAnyBy is like Replace, for a lost appliance that the owner names.
+func ReplaceAnyBy(successor string) hint.Hint {
+	return hint.ApplianceReplace.ForBlank("OLD").For(successor)
 }

@@ -48,8 +48,8 @@ func (m Message) Title() string {
 // Body returns the title followed by the details, the hints and the link.
 func (m Message) Body() string {
 	lines := append([]string{m.Title(), ""}, m.Details...)
-	for _, hint := range m.Hints {
-		lines = append(lines, "  "+hint)
+	for _, line := range m.Hints {
+		lines = append(lines, "  "+line)
 	}
 	return strings.TrimSpace(strings.Join(lines, "\n")) + m.linkText() + "\n"
 }

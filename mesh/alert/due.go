@@ -206,7 +206,8 @@ func eventDigests(c control.Cause, isNew func(keys []string) bool) []byte {
 func deliveryOf(c control.Cause, at time.Time) state.AlertDelivery {
 	return state.AlertDelivery{
 		Version: state.AlertDeliveryVersion, Code: c.ID.Code, Subject: c.ID.Subject, SentCode: c.Code, SentSubject: c.Subject,
-		Level: c.Level, Urgent: c.Urgent, Text: c.Text, Hints: c.Hints, Shares: c.Shares, ShareDigests: digests(c.Shares), Raised: at,
+		Level: c.Level, Urgent: c.Urgent, Text: c.Text, Hints: c.Hints.Strings(), Shares: c.Shares, Raised: at,
+		ShareDigests: digests(c.Shares),
 		EventDigests: eventDigests(c, func([]string) bool { return false }),
 	}
 }

@@ -12,7 +12,7 @@ const maxChatBytes = 2000
 
 // chatText returns the body of m as valid UTF-8 of at most maxChatBytes.
 func (m Message) chatText() string {
-	return m.fit(func(title string) string { return title }, func(hint string) string { return "  " + hint })
+	return m.fit(func(title string) string { return title }, func(line string) string { return "  " + line })
 }
 
 // fit formats the title, details, hints and link as valid UTF-8 of at most maxChatBytes. It omits the lines that
@@ -26,8 +26,8 @@ func (m Message) fit(formatTitle, formatHint func(string) string) string {
 	for _, detail := range m.Details {
 		lines = append(lines, formatTitle(valid(detail)))
 	}
-	for _, hint := range m.Hints {
-		lines = append(lines, formatHint(valid(hint)))
+	for _, line := range m.Hints {
+		lines = append(lines, formatHint(valid(line)))
 	}
 	separator := "\n\n"
 	for _, line := range lines {

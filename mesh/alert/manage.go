@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -85,7 +86,7 @@ func (t *Teller) Unheard() *control.Condition {
 	}
 	return &control.Condition{
 		Code: "alert.no_channel", Level: control.Note, Text: "no alert channel is set up, so nobody is told about problems.",
-		Hints: []string{"sudo btrmesh alert add ntfy", "for mail and other services: btrmesh alert add --help"},
+		Hints: hint.List{hint.AlertAdd.For("ntfy"), hint.AlertAdd.Help().Intro("for mail and other services")},
 	}
 }
 
@@ -104,7 +105,7 @@ func (t *Teller) Add(req control.AddAlertChannel) (added control.AlertChannel, i
 		return added, false, err
 	}
 	if err := checkAdded(c); err != nil {
-		return added, false, problem.Usage("%v.", err).Hint("btrmesh alert add --help")
+		return added, false, problem.Usage("%v.", err).Hint(hint.AlertAdd.Help())
 	}
 	if err := CheckReport(c.Kind, cmp.Or(req.Report, control.ReportOff)); err != nil {
 		return added, false, err
@@ -146,10 +147,10 @@ func nameAmong(existing []state.AlertChannel, c state.AlertChannel) (name string
 		}
 	}
 	if taken[c.Name] {
-		return "", false, problem.Usage("another channel has that name.").Hint("btrmesh alert list")
+		return "", false, problem.Usage("another channel has that name.").Hint(hint.AlertList)
 	}
 	if len(existing) >= maxAdded {
-		return "", false, problem.Usage("at most %d channels can be added.", maxAdded).Hint("btrmesh alert list")
+		return "", false, problem.Usage("at most %d channels can be added.", maxAdded).Hint(hint.AlertList)
 	}
 	name = c.Name
 	for number := 1; name == "" || taken[name]; number++ {
@@ -178,7 +179,7 @@ func (t *Teller) Remove(req control.RemoveAlertChannel) (control.AlertChannel, e
 	}
 	if c.Origin == control.ChannelInFile {
 		return c, problem.Usage("%s is set in the configuration file.", c.Name).
-			Hint("delete alerts." + c.Kind + " there, then: sudo systemctl reload btrmesh")
+			Hint(hint.ReloadDaemon.Introf("delete alerts.%s there, then", c.Kind))
 	}
 	return c, t.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		if err := forgetTest(tx, c.Name); err != nil {
@@ -196,9 +197,9 @@ func CheckKind(kind string) error {
 	switch {
 	case kind == commandChannel:
 		return problem.Usage("a command channel can be set only in the configuration file, because it runs a program as root.").
-			Hint("set alerts.command there, then: sudo systemctl reload btrmesh")
+			Hint(hint.ReloadDaemon.Intro("set alerts.command there, then"))
 	case !slices.Contains(Kinds(), kind):
-		return problem.Usage("the kind of channel must be one of %s.", strings.Join(Kinds(), ", ")).Hint("btrmesh alert add --help")
+		return problem.Usage("the kind of channel must be one of %s.", strings.Join(Kinds(), ", ")).Hint(hint.AlertAdd.Help())
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"sync"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 )
@@ -22,7 +23,7 @@ func (t *Teller) Failed() *control.Condition {
 	}
 	if err := t.status.storeError(); err != nil && len(c.channels()) > 0 {
 		return &control.Condition{
-			Code: codeFailed, Level: control.Degraded, Hints: []string{"sudo btrmesh state check"},
+			Code: codeFailed, Level: control.Degraded, Hints: hint.List{hint.StateCheck},
 			Text: fmt.Sprintf("alerts cannot be recorded, so a restart may repeat or lose some: %s.", oneLine(err)),
 		}
 	}
@@ -35,7 +36,7 @@ func (t *Teller) Failed() *control.Condition {
 func undeliverable(err error) *control.Condition {
 	return &control.Condition{
 		Code: codeFailed, Level: control.Degraded, Text: fmt.Sprintf("alerts cannot be delivered: %v.", err),
-		Hints: []string{"sudo btrmesh alert test"},
+		Hints: hint.List{hint.AlertTest},
 	}
 }
 

@@ -3,6 +3,8 @@ package alert
 import (
 	"fmt"
 	"slices"
+
+	"btrmesh/internal/hint"
 )
 
 // minSummarized is the number of messages of one kind from which a person receives a summary.
@@ -46,7 +48,7 @@ func summary(similar []Message) Message {
 	m.Text = fmt.Sprintf("%s There are %d more of this kind.", m.Text, len(others))
 	m.Hints = slices.Clone(m.Hints)
 	if !m.Over {
-		m.Hints = append(m.Hints, "to see all of them: btrmesh status")
+		m.Hints = append(m.Hints, hint.Status.Intro("to see all of them").String())
 	}
 	for _, other := range others {
 		m.Hints = append(m.Hints, "- "+other.Text)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/spelling"
@@ -115,7 +116,7 @@ func (a *API) monitoredShare(ctx context.Context, given string) (string, error) 
 	}
 	i := spelling.Index(names, given)
 	if i < 0 {
-		return "", problem.Errorf(problem.CodeShareNotFound, "no replicated share is called %q.", given).Hint("btrmesh status")
+		return "", problem.Errorf(problem.CodeShareNotFound, "no replicated share is called %q.", given).Hint(hint.Status)
 	}
 	return names[i], nil
 }

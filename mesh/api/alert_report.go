@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
@@ -29,12 +30,12 @@ func (a *API) SetAlertReport(_ context.Context, req control.SetAlertReport) (con
 func (a *API) SendAlertReport(ctx context.Context, _ control.None) ([]string, error) {
 	delivered, err := a.teller().ReportNow(ctx)
 	if errors.Is(err, alert.ErrNoReports) {
-		return nil, problem.Usage("%v.", err).Hint("sudo btrmesh alert report NAME weekly").Hint("btrmesh alert list")
+		return nil, problem.Usage("%v.", err).Hint(hint.AlertReport.ForBlank("NAME").For("weekly")).Hint(hint.AlertList)
 	}
 	if err == nil {
 		return delivered, nil
 	}
-	failure := problem.Errorf(problem.CodeInternal, "the report failed: %v.", err).Hint("btrmesh alert list")
+	failure := problem.Errorf(problem.CodeInternal, "the report failed: %v.", err).Hint(hint.AlertList)
 	if len(delivered) > 0 {
 		failure = failure.Fact("it was sent by %s", strings.Join(delivered, ", "))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
@@ -82,7 +83,7 @@ func (a *API) ShowAppliance(ctx context.Context, req control.ApplianceRequest) (
 
 // lostTasks returns commands that recreate an appliance's tasks from the local replica records. It
 // covers an appliance that is not online, and a removed predecessor with the same name.
-func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (commands []string) {
+func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (commands hint.List) {
 	removed := a.Members.Snapshot().Removed
 	for _, r := range replicas {
 		isOwn := r.Source.String() == of.ID
@@ -94,13 +95,13 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 		if r.EverySeconds == 0 || stillOnline || !isOwn && !inherited {
 			continue
 		}
-		command := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
-			cmp.Or(r.Called, r.Share), a.Name(), r.PoolName, input.SecondsText(int64(r.EverySeconds)))
+		command := hint.TaskAdd.For(cmp.Or(r.Called, r.Share)).With("--to", a.Name()).With("--pool", r.PoolName).
+			With("--every", input.SecondsText(int64(r.EverySeconds)))
 		if r.Keep != "" {
-			command += shell.Command(" --keep-target %s", input.KeepText(r.Keep))
+			command = command.With("--keep-target", input.KeepText(r.Keep))
 		}
 		if r.VerifyEverySeconds > 0 {
-			command += " --verify-every " + input.SecondsText(int64(r.VerifyEverySeconds))
+			command = command.With("--verify-every", input.SecondsText(int64(r.VerifyEverySeconds)))
 		}
 		commands = append(commands, command)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/coverage"
@@ -22,7 +22,7 @@ func (a *API) copyNote(b policy.ByProduct, now control.Share, shares []control.S
 	successor, hasSuccessor := findShare(shares, now.Pool, b.Share.Successor)
 	stranded := inventory.LeftBehind(now.Name, now.Nested, successor.Nested)
 	if !hasSuccessor || len(stranded) == 0 {
-		return apiview.Condition(code, subject, control.Note, append([]string{a.svc.View.KeepHint(b)}, a.deleteHint(now)...),
+		return apiview.Condition(code, subject, control.Note, append(hint.List{a.svc.View.KeepHint(b)}, a.deleteHint(now)...),
 			"%s is not replicated: %s.", now.Name, reason)
 	}
 	hints := append(apiview.MoveBackHints(now.Path, successor.Path, stranded...), a.svc.View.KeepHint(b))
@@ -60,7 +60,7 @@ func (a *API) isInUse(byProduct btrfs.UUID) bool {
 }
 
 // deleteHint returns the command that deletes a by-product, or nothing if it is not mounted or has data in use inside.
-func (a *API) deleteHint(s control.Share) []string {
+func (a *API) deleteHint(s control.Share) hint.List {
 	if s.Path == "" || a.enclosesReplicated(s.Pool, s.Name) || a.hasUncoveredFiles(s) {
 		return nil
 	}
@@ -69,17 +69,17 @@ func (a *API) deleteHint(s control.Share) []string {
 		paths = append(paths, path.Join(s.Path, nested))
 	}
 	slices.Reverse(paths)
-	return a.unmountAndDeleteHint(s.Path, "sudo btrfs subvolume delete "+shell.Words(paths))
+	return a.unmountAndDeleteHint(s.Path, hint.Shell("sudo btrfs subvolume delete", paths...))
 }
 
 // unmountAndDeleteHint completes the command that deletes the subvolume at dir. It returns nothing if the mounts are unknown.
-func (a *API) unmountAndDeleteHint(dir, command string) []string {
+func (a *API) unmountAndDeleteHint(dir string, command hint.Hint) hint.List {
 	mountPoints, err := inventory.MountsOf(dir)
 	if err != nil {
 		a.Log.Warn("mounts not listed", "err", err)
 		return nil
 	}
-	return []string{apiview.DeleteHint(mountPoints, command)}
+	return hint.List{apiview.DeleteHint(mountPoints, command)}
 }
 
 // enclosesReplicated reports whether a running task copies a subvolume inside a local share.

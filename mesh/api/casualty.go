@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/snapshots"
@@ -53,7 +53,7 @@ func (a *API) ownDecisionHint(s snapshots.Subject) string {
 		isOfSubject := len(s.Tasks) > 0 && t.Name == s.Tasks[0].Name
 		if isOfSubject && len(t.Alarms) == 1 && t.Alarms[0].NeedsOwnDecision() {
 			return t.ShareName + " has not been rolled back, so its warning stays. If you made those changes, run: " +
-				shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.PoolName+":"+t.ShareName, t.Alarms[0].Snapshot)
+				hint.SnapshotAcknowledge.For(t.PoolName+":"+t.ShareName, t.Alarms[0].Snapshot).String()
 		}
 	}
 	return ""

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/coverage"
@@ -41,20 +42,20 @@ func appendWarnings(o *control.Operation, warnings []string) {
 
 // checkMounts describes the mounts that keep clients from seeing some shares, even if the owner has accepted them. It also
 // returns the commands that correct them. The shares are given as POOL:NAME.
-func (a *API) checkMounts(ctx context.Context, shares ...string) (warnings, hints []string) {
+func (a *API) checkMounts(ctx context.Context, shares ...string) (warnings []string, hints hint.List) {
 	named := sharetree.OfNames(shares)
 	return a.describeMounts(ctx, shares, func(f coverage.Finding) bool { return named.At(f.Share.Address()).IsCovered() })
 }
 
 // staleMounts is like checkMounts for the mounts that a swap has left behind, unless the owner has accepted them.
-func (a *API) staleMounts(ctx context.Context, scope syncScope) (warnings, hints []string) {
+func (a *API) staleMounts(ctx context.Context, scope syncScope) (warnings []string, hints hint.List) {
 	return a.describeMounts(ctx, nil, func(f coverage.Finding) bool {
 		isStale := f.Kind != coverage.MountInside && f.Kind != coverage.NotMounted
 		return isStale && !f.Accepted && scope.has(f.Share.PoolName, f.Share.Name)
 	})
 }
 
-func (a *API) describeMounts(ctx context.Context, planned []string, selects func(coverage.Finding) bool) (warnings, hints []string) {
+func (a *API) describeMounts(ctx context.Context, planned []string, selects func(coverage.Finding) bool) (warnings []string, hints hint.List) {
 	found, err := a.svc.Inventory.Findings(ctx, planned)
 	if err != nil {
 		return []string{"the mounts were not checked: " + err.Error()}, nil
@@ -108,9 +109,10 @@ func (a *API) wrongMountsOf(ctx context.Context, restored string) []string {
 			continue
 		}
 		share := pool.Name + ":" + path.Base(restored)
-		return slices.Concat(a.describeMounts(ctx, []string{share}, func(f coverage.Finding) bool {
+		warnings, hints := a.describeMounts(ctx, []string{share}, func(f coverage.Finding) bool {
 			return f.Share.Address() == share && f.Kind != coverage.MountInside // see mountsBelow
-		}))
+		})
+		return append(warnings, hints.Strings()...)
 	}
 	return nil
 }
@@ -164,8 +166,8 @@ func (a *API) uncopiedNotes(ctx context.Context, st control.Status, hasPolicy bo
 	if text == "" {
 		return nil, nil
 	}
-	hint := "sudo btrmesh notice dismiss " + code + "  # if it needs no copy; otherwise move it into a share"
-	return []control.Condition{apiview.Condition(code, "", control.Note, []string{hint}, "%s.", text)}, nil
+	fix := hint.NoticeDismiss.For(code).Remark("if it needs no copy; otherwise move it into a share")
+	return []control.Condition{apiview.Condition(code, "", control.Note, hint.List{fix}, "%s.", text)}, nil
 }
 
 // uncopiedBy describes the files that a policy cannot copy. disks are the mount points to which it copies.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -35,7 +36,7 @@ func (a *API) withDestinations(ctx context.Context, e *problem.Error) *problem.E
 
 // noPoolNotes returns a note if this appliance has no pool, although it needs one or a mounted btrfs could become one.
 func (a *API) noPoolNotes(isNeeded bool) []control.Condition {
-	var hints []string
+	var hints hint.List
 	for _, v := range a.Engine.Pools.Last() {
 		if v.State != pools.LeftOut {
 			return nil
@@ -46,7 +47,7 @@ func (a *API) noPoolNotes(isNeeded bool) []control.Condition {
 		return nil
 	}
 	if len(hints) == 0 {
-		hints = []string{"mount a btrfs file system that has a label, then: btrmesh pool list"}
+		hints = hint.List{hint.PoolList.Intro("mount a btrfs file system that has a label, then")}
 	}
 	return []control.Condition{apiview.Condition(control.NoteNoPool, "", control.Note, hints,
 		"%s has no pool, so it finds no shares.", a.Name())}
@@ -119,7 +120,7 @@ const codeVaultFound = "vault.found"
 // foreignVaultNotes offers a recovery from the vaults that foreignVaults has found.
 func foreignVaultNotes(dirs []string) (notes []control.Condition) {
 	for _, dir := range dirs {
-		hints := step.Hints(step.RecoverFrom(dir).Intro("if its appliance is lost"))
+		hints := hint.List{step.RecoverFrom(dir).Intro("if its appliance is lost")}
 		notes = append(notes, apiview.Condition(codeVaultFound, dir, control.Note, hints, "%s holds the vault of another appliance.", dir))
 	}
 	return notes

@@ -146,7 +146,7 @@ func (a *API) vaultToRead(ctx context.Context, at vaultpool.Location) (vaultpool
 	}
 	e := problem.Errorf(problem.CodeVaultNotFound, "%s holds several vaults. Name the one on the recovery sheet.", at)
 	for _, dir := range found.Dirs() {
-		e = e.Hint(step.RecoverFrom(dir).String())
+		e = e.Hint(step.RecoverFrom(dir))
 	}
 	return "", e
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -24,8 +25,8 @@ func (a *API) sameNameNote(v pools.View, u inventory.Usage) (control.Condition, 
 	if len(a.Engine.Pools.Want) == 0 || !slices.ContainsFunc(u.Replicas, isOnOtherDisk) {
 		return control.Condition{}, false
 	}
-	const hint = "to rotate them, give each its own mount point and its own line under [pools] in the configuration"
-	return apiview.Condition("disk.same_name", v.Name, control.Note, []string{hint},
+	fix := hint.Say("to rotate them, give each its own mount point and its own line under [pools] in the configuration")
+	return apiview.Condition("disk.same_name", v.Name, control.Note, hint.List{fix},
 		"another disk called %s has copies too, and the one at %s counts as its replacement.", v.Name, v.Path), true
 }
 

@@ -4,10 +4,9 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/placement"
@@ -24,7 +23,7 @@ func (a *API) frozenNotes(ctx context.Context) []control.Condition {
 			return err
 		}
 		for _, s := range frozen {
-			var hints []string
+			var hints hint.List
 			if !a.enclosesReplicated(p.Name, s.Name) {
 				hints = a.thawAndDeleteHint(s)
 			}
@@ -41,7 +40,7 @@ func (a *API) frozenNotes(ctx context.Context) []control.Condition {
 
 // thawAndDeleteHint returns the command that deletes a read-only share, or nothing if it is not mounted.
 // btrfs deletes a subvolume only if it has no others inside it and the one around it is writable.
-func (a *API) thawAndDeleteHint(s btrfs.Share) []string {
+func (a *API) thawAndDeleteHint(s btrfs.Share) hint.List {
 	if s.Path == "" {
 		return nil
 	}
@@ -49,15 +48,14 @@ func (a *API) thawAndDeleteHint(s btrfs.Share) []string {
 	for _, nested := range s.Nested {
 		paths = append(paths, path.Join(s.Path, nested))
 	}
-	var commands, operands []string
+	var commands hint.List
 	outline := sharetree.OfNames(paths)
 	for _, dir := range paths {
 		if len(outline.At(dir).Parts()) > 0 {
-			commands = append(commands, shell.Command("sudo btrfs property set -ts %s ro false", dir))
+			commands = append(commands, hint.Shell("sudo btrfs property set -ts %s ro false", dir))
 		}
-		operands = append(operands, shell.Operand(dir))
 	}
-	slices.Reverse(operands)
-	commands = append(commands, "sudo btrfs subvolume delete "+strings.Join(operands, " "))
-	return a.unmountAndDeleteHint(s.Path, strings.Join(commands, " && "))
+	slices.Reverse(paths)
+	commands = append(commands, hint.Shell("sudo btrfs subvolume delete", paths...))
+	return a.unmountAndDeleteHint(s.Path, hint.All(commands...))
 }

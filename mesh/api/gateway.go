@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/cluster/peers"
@@ -171,12 +172,12 @@ func explainUse(err error, host string) error {
 	switch {
 	case errors.Is(err, gateway.ErrBadInvite):
 		return problem.Errorf(problem.CodeInviteRefused, "the gateway at %s does not accept this code. It is used, revoked or expired.", host).
-			Hint("on the gateway: sudo btrmesh gateway invite")
+			Hint(hint.GatewayInvite.ForOthers().Intro("on the gateway"))
 	case isOther:
 		return problem.Errorf(problem.CodeInviteMismatch, "%s is not the gateway that made this code: its ID is %s, not %s.",
 			host, other.Shown.Short(), other.Want)
 	case isSilent && silent.IsClosed():
-		return problem.Errorf(problem.CodeGatewayOff, "%s is not a gateway.", host).Hint("on the gateway: sudo btrmesh gateway on")
+		return problem.Errorf(problem.CodeGatewayOff, "%s is not a gateway.", host).Hint(hint.GatewayOn.ForOthers().Intro("on the gateway"))
 	case isSilent || gateway.IsRefusal(err):
 		return problem.Errorf(problem.CodePeerUnreachable, "the gateway cannot be used: %s.", apiview.GatewayProblem(err))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/cluster/peers"
@@ -123,9 +124,9 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	}
 	var names []string
 	for _, subject := range subjects {
-		if hint := a.ownDecisionHint(subject); hint != "" && kind == model.MassChange && len(req.Shares) == 0 {
-			if !slices.Contains(done.Undecided, hint) {
-				done.Undecided = append(done.Undecided, hint)
+		if fix := a.ownDecisionHint(subject); fix != "" && kind == model.MassChange && len(req.Shares) == 0 {
+			if !slices.Contains(done.Undecided, fix) {
+				done.Undecided = append(done.Undecided, fix)
 			}
 			continue
 		}
@@ -168,7 +169,7 @@ func (a *API) checkNoneAway(inv *inventory.Inventory, isWanted func(source certs
 		if c.ID.Holder == a.Me && c.Offline && hasAlarm(c.Alarms, model.AbandonedBranch) && isWanted(c.ID.Source, string(c.ID.Key)) {
 			place := a.svc.View.Place(c)
 			return problem.Errorf(problem.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", place).
-				Hint(advice.GiveUp(c.PoolName).String())
+				Hint(advice.GiveUp(c.PoolName))
 		}
 	}
 	return nil
@@ -226,7 +227,7 @@ func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share 
 		return nil, problem.Usage("--routine cannot be used with --newer-work.")
 	}
 	if req.Routine && len(req.Shares) == 0 {
-		return nil, problem.Usage("--routine needs the name of a share.").Hint("btrmesh status")
+		return nil, problem.Usage("--routine needs the name of a share.").Hint(hint.Status)
 	}
 	var from certs.ID
 	if req.From != "" {

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
@@ -151,7 +152,7 @@ func (a *API) Throughput(ctx context.Context, req control.ApplianceRequest) (con
 // CheckName returns a user-facing error if name is not a valid appliance name.
 func CheckName(name string) error {
 	if err := certs.CheckName(name); err != nil {
-		return fail.BadName("an appliance", name, err, "--name NAME")
+		return fail.BadName("an appliance", name, err, hint.Again("--name", "NAME"))
 	}
 	return nil
 }

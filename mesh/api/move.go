@@ -9,10 +9,10 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/spelling"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/failover"
@@ -65,15 +65,15 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 		}
 		changed := a.changedInPlace(ctx, o.Shares)
 		if len(changed) > 0 && !req.Undo && !req.Resume {
-			o.Next = append(o.Next, step.UndoRollback(changed...).Intro("to undo it").String())
+			o.Next = append(o.Next, step.UndoRollback(changed...).Intro("to undo it"))
 		}
 		for _, n := range result.Notices {
 			if n.Kind == restore.EarlierRollback {
-				o.Next = append(o.Next, step.RollBack(n.Share, n.Snapshot).Intro("for the state before the first").String())
+				o.Next = append(o.Next, step.RollBack(n.Share, n.Snapshot).Intro("for the state before the first"))
 			}
 		}
 		if req.BeforeAlarm && o.Error == nil {
-			o.Next = append(o.Next, "btrmesh status  # shows how to acknowledge the alarm")
+			o.Next = append(o.Next, hint.Status.Remark("shows how to acknowledge the alarm"))
 		}
 	})
 }
@@ -201,12 +201,12 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 		o.Peer = source.Name
 		o.PeerOffline = slices.ContainsFunc(result.Notices, func(n restore.Notice) bool { return n.Kind == restore.SourceOffline })
 		if o.Error != nil {
-			o.Error = suggestTolerance(o.Error, again.String(), req.Tolerance)
+			o.Error = suggestTolerance(o.Error, again, req.Tolerance)
 			return
 		}
 		isUnprotected := func(c control.ShareChange) bool { return len(c.Targets) == 0 }
 		if kind == control.KindFailover && slices.ContainsFunc(o.Shares, isUnprotected) {
-			o.Next = append(o.Next, "once there is a place for copies: sudo btrmesh protect "+shell.Words(shareNames(o.Shares)))
+			o.Next = append(o.Next, hint.Protect.For(shareNames(o.Shares)...).Intro("once there is a place for copies"))
 		}
 	})
 }
@@ -358,7 +358,7 @@ func describeShareOperation(status operation.Status, result revert.Changes) cont
 	shown := control.ShareOperation{Operation: describeOperation(status), Warnings: describeNotices(result.Notices)}
 	shown.Restore = describePlan(result.Plan())
 	if status.Err == nil {
-		shown.Next = step.Hints(result.Next...)
+		shown.Next = result.Next
 	}
 	if !status.EndedAt.IsZero() {
 		shown.Step = ""

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -15,7 +16,7 @@ import (
 // describeMoveNotice is describeNotice for the kinds that belong to a rollback, handover, failover or failback.
 func describeMoveNotice(n restore.Notice) (string, bool) {
 	subject := path.Join(n.Share, n.Part)
-	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", n.Appliance, n.Pool, n.Successor)
+	allow := hint.PoolAllow.For(n.Pool, n.Successor).On(n.Appliance)
 	switch n.Kind { //nolint:exhaustive // describeNotice has the others
 	case restore.PartIsNewer:
 		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
@@ -26,7 +27,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 			"it gets the files of a folder that was in its place, and otherwise stays as it is", true
 	case restore.PartUnrelated:
 		return fmt.Sprintf("%s stays as it is. To get the files that %s saved in its place, run: ", subject, n.Appliance) +
-			shell.Command("sudo btrmesh replica restore %s --as %s", n.Names[0], n.Names[1]), true
+			hint.ReplicaRestore.For(n.Names[0]).With("--as", n.Names[1]).String(), true
 	case restore.WritesPinned:
 		return "programs wrote to restored files meanwhile; their versions are pinned as snapshot " + strings.Join(n.Names, ", "), true
 	case restore.WritesLeft:
@@ -42,7 +43,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 			n.Appliance, subject, n.Snapshot), true
 	case restore.PinOnOtherHost:
 		return fmt.Sprintf("this rollback may lack the work that was done on %s, which has pinned a newer state of %s. To get it, run on %s: ",
-			n.Appliance, subject, n.Appliance) + restoreBeside(n), true
+			n.Appliance, subject, n.Appliance) + restoreBeside(n).String(), true
 	case restore.InterimPins:
 		return fmt.Sprintf("any files that programs saved during the interruption are pinned as snapshot %s, and the state before it as %s",
 			strings.Join(n.Names, ", "), n.Snapshot), true
@@ -69,7 +70,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 		if n.Snapshot == "" {
 			return subject + " has changes that never reached " + n.Appliance + "; they stay only here, and would be pinned", true
 		}
-		return subject + " has a pinned state that never reached " + n.Appliance + "; to make it a share here: " + restoreBeside(n), true
+		return subject + " has a pinned state that never reached " + n.Appliance + "; to make it a share here: " + restoreBeside(n).String(), true
 	case restore.UnsentPartsLeft:
 		return fmt.Sprintf("the files in %s stay writable here and are not sent to %s; save them before you delete %s",
 			btrfs.Some(n.Names), n.Appliance, subject), true
@@ -78,12 +79,12 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 	case restore.PartNotMoved:
 		return subject + " has the new state, but is still called " + n.Names[0] + ": " + n.Problem, true
 	case restore.RemnantLeft:
-		restore := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, path.Base(n.Names[0])+"-restored")
-		return n.Names[0] + " was deleted here; to get its last snapshot back: " + restore, true
+		restore := hint.TaskRestore.For(n.Task).With("--snapshot", n.Snapshot).With("--as", path.Base(n.Names[0])+"-restored")
+		return n.Names[0] + " was deleted here; to get its last snapshot back: " + restore.String(), true
 	case restore.HomeHandedOver:
-		return shell.Command("it stays read-only there too until you run, on %s: sudo btrmesh task takeback %s", n.Appliance, n.Task), true
+		return hint.TaskTakeback.For(n.Task).On(n.Appliance).Intro("it stays read-only there too until you run,").String(), true
 	case restore.HomeStopped:
-		return shell.Command("to resume its replication, on %s: sudo btrmesh task enable %s", n.Appliance, n.Task), true
+		return hint.TaskEnable.For(n.Task).On(n.Appliance).Intro("to resume its replication,").String(), true
 	case restore.SourceOffline:
 		return n.Appliance + " cannot be reached; whatever was written there after the last snapshots stays there", true
 	case restore.NotHandedOver:
@@ -119,7 +120,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 }
 
 // restoreBeside returns the command that restores the snapshot of a notice as a new share, under the name that status suggests.
-func restoreBeside(n restore.Notice) string {
+func restoreBeside(n restore.Notice) hint.Hint {
 	as := strings.ReplaceAll(n.Share, "/", "-") + "-" + n.Snapshot
-	return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", n.Task, n.Snapshot, as)
+	return hint.TaskRestore.For(n.Task).With("--snapshot", n.Snapshot).With("--as", as)
 }

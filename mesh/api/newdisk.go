@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/newdisk"
@@ -41,20 +42,20 @@ func (a *API) continueCopies(ctx context.Context, pool pools.View, req control.A
 }
 
 // describeObstacle returns why a copied share does not continue, and the remedy. Both are empty if it does.
-func describeObstacle(pool string, c newdisk.Copy) (problem, hint string) {
+func describeObstacle(pool string, c newdisk.Copy) (problem string, fix hint.Hint) {
 	repeat := step.AdoptCopies(pool)
 	switch c.Obstacle {
 	case newdisk.Missing:
-		return "it is not on this disk", step.Recover().Intro("copy it and repeat this command, or restore it").String()
+		return "it is not on this disk", step.Recover().Intro("copy it and repeat this command, or restore it")
 	case newdisk.Empty:
-		return "it is empty on this disk", step.Recover().Intro("copy its files and repeat this command, or restore them").String()
+		return "it is empty on this disk", step.Recover().Intro("copy its files and repeat this command, or restore them")
 	case newdisk.Folder:
-		return "it is an ordinary folder on this disk", shell.Command("make it a share, and repeat this command: sudo btrmesh share convert %s", c.Path)
+		return "it is an ordinary folder on this disk", hint.ShareConvert.For(c.Path).Intro("make it a share, and repeat this command")
 	case newdisk.ReadOnly:
-		return "it is read-only on this disk", "move it aside, put a writable snapshot of it in its place, and repeat this command"
+		return "it is read-only on this disk", hint.Say("move it aside, put a writable snapshot of it in its place, and repeat this command")
 	case newdisk.Uncompared:
-		return "no place with its history can be read", repeat.Intro("when one is back").String()
+		return "no place with its history can be read", repeat.Intro("when one is back")
 	default:
-		return "", ""
+		return "", hint.Hint{}
 	}
 }

@@ -45,7 +45,7 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 		}
 		if a.Members.Has(lost.ID) {
 			return control.Invite{}, problem.Usage("%s is still a member.", lost.Name).
-				Hint(step.InviteSuccessor(lost.Name).String())
+				Hint(step.InviteSuccessor(lost.Name))
 		}
 	}
 	invite, code, err := a.svc.Roster.Invite(life, grant, lost.ID)

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	membership "btrmesh/mesh/cluster/member"
@@ -30,7 +31,7 @@ func (a *API) explainJoin(err error, address string) *problem.Error {
 	}
 	if refusal, ok := errors.AsType[*stream.GatewayError](err); ok {
 		return problem.Errorf(problem.CodeInviteRefused, "%s is a gateway, but did not connect to the inviter: %v.", host, refusal.Err).
-			Fact("the invite may have expired").Hint("on the inviting appliance: btrmesh gateway status")
+			Fact("the invite may have expired").Hint(hint.GatewayStatus.ForOthers().Intro("on the inviting appliance"))
 	}
 	if gone, ok := errors.AsType[*stream.UnreachableError](err); ok {
 		if gone.IsClosed() {

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
@@ -241,7 +241,7 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 	progress, err := a.svc.Policies.Drain(ctx, peer.ID, successor.ID, !req.Undo, req.DryRun)
 	if errors.Is(err, policy.ErrTrustWithdrawn) {
 		return control.Drain{}, problem.Usage("the trust in %s was withdrawn, so it cannot take the copies.", successor.Name).
-			Hint(shell.Command("sudo btrmesh appliance trust %s  # its administrator can then read them", successor.Name))
+			Hint(hint.ApplianceTrust.For(successor.Name).Remark("its administrator can then read them"))
 	}
 	if err != nil {
 		return control.Drain{}, err

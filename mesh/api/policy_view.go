@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
@@ -106,14 +107,14 @@ func (a *API) untrustedNotes() ([]control.Condition, error) {
 	couldHold := a.svc.Policies.Untrusted()
 	var notes []control.Condition
 	for _, m := range a.Peers.Others() {
-		problem, hint := a.svc.View.Shortage(placement.Goal{Shortage: placement.Shortage{Cause: placement.Untrusted, Holder: m.ID}})
+		problem, fix := a.svc.View.Shortage(placement.Goal{Shortage: placement.Shortage{Cause: placement.Untrusted, Holder: m.ID}})
 		name := a.Peers.NameOf(m.ID)
 		switch standing := standings[m.ID]; {
 		case len(standing.Waiting) > 0 && standing.Trust == state.TrustUndecided:
-			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Degraded, []string{hint},
+			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Degraded, hint.List{fix},
 				"%s cannot resume after the recovery: %s.", btrfs.Some(standing.Waiting), problem))
 		case slices.Contains(couldHold, m.ID):
-			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Note, []string{hint},
+			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Note, hint.List{fix},
 				"a copy cannot be placed: %s.", problem))
 		}
 	}
@@ -133,7 +134,7 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 			notes = append(notes, a.copyNote(b, now, shares))
 		case !hasContainerNote[pool]:
 			hasContainerNote[pool] = true
-			notes = append(notes, apiview.Condition("share.transient", pool, control.Note, []string{a.svc.View.KeepHint(b)},
+			notes = append(notes, apiview.Condition("share.transient", pool, control.Note, hint.List{a.svc.View.KeepHint(b)},
 				"container subvolumes such as %s are not replicated. Use the container tool to delete those that you do not need.", name))
 		}
 	}

@@ -11,10 +11,10 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/core/control"
@@ -211,8 +211,8 @@ func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []cont
 	}
 	outline := sharetree.InPool(adoption.Tasks, func(t state.Task) string { return t.Share })
 	for i, t := range adoption.Tasks {
-		text := shell.Command("%s would send from it; to restore %s from %s, run: sudo btrmesh task restore %s --as %s",
-			t.Name, t.Share, a.Peers.NameOf(t.Target), t.Name, t.Share)
+		text := fmt.Sprintf("%s would send from it; to restore %s from %s, run: %s", t.Name, t.Share, a.Peers.NameOf(t.Target),
+			hint.TaskRestore.For(t.Name).With("--as", t.Share))
 		if outline.Of(i).Parent() != nil {
 			text = fmt.Sprintf("%s would send from it; %s is restored with the share that contains it", t.Name, t.Share)
 		}

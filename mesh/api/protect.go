@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -83,7 +83,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	shown.Uncopied = a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs))
 	shown.Uncopied = append(shown.Uncopied, asSentences(a.noPoolNotes(true))...)
 	for _, v := range a.blockingPools() {
-		shown.Uncopied = append(shown.Uncopied, v.Problem+"; for the next step: btrmesh status")
+		shown.Uncopied = append(shown.Uncopied, v.Problem+"; "+hint.Status.Intro("for the next step").String())
 	}
 	shown.OtherCopies = slices.Concat(disks.others, asSentences(sameNames))
 	hasOtherHistory := func(d policy.Deviation) bool { return d.KeepTarget != done.Settings.KeepTarget }
@@ -128,7 +128,7 @@ func (a *API) showProtected(ctx context.Context, done policy.Protected, set task
 // asSentences joins the text of each note to its first hint.
 func asSentences(notes []control.Condition) (sentences []string) {
 	for _, note := range notes {
-		sentences = append(sentences, strings.TrimSuffix(note.Text, ".")+"; "+note.Hints[0])
+		sentences = append(sentences, strings.TrimSuffix(note.Text, ".")+"; "+note.Hints[0].String())
 	}
 	return sentences
 }
@@ -185,14 +185,14 @@ func (a *API) DiskRotation(ctx context.Context) (control.Policy, error) {
 func explainProtect(err error) error {
 	if disabled, ok := errors.AsType[*policy.DisabledError](err); ok {
 		return problem.Errorf(problem.CodeTaskDisabled, "%v. Nothing was changed.", disabled).
-			Hint(shell.Command("sudo btrmesh policy enable %s", disabled.Policy))
+			Hint(hint.PolicyEnable.For(disabled.Policy))
 	}
 	shared, ok := errors.AsType[*policy.SharedPolicyError](err)
 	if !ok {
 		return err
 	}
 	e := problem.Errorf(problem.CodePolicyExists, "%v, whose settings would change too. Nothing was changed.", shared)
-	var flags []string
+	var flags []hint.Flag
 	for _, in := range setting.Inputs() {
 		text := in.Text(shared.Wanted.Settings)
 		if text != "" && text != in.Text(shared.Policy.Settings) {
@@ -201,7 +201,7 @@ func explainProtect(err error) error {
 	}
 	if len(flags) > 0 {
 		for _, s := range shared.Shares {
-			e = e.Hint(shell.Command("sudo btrmesh task edit %s ", s.PoolName+":"+s.Name) + strings.Join(flags, " "))
+			e = e.Hint(hint.TaskEdit.For(s.PoolName + ":" + s.Name).WithFlags(flags...))
 		}
 	}
 	return e.Fact("to change the policy for all its shares, add --policy %s", shared.Policy.Name)

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -95,7 +96,7 @@ func (a *API) targetOn(ctx context.Context, disk namedDisk) (pool string, add co
 	case v != nil && disk.isCopy && !v.IsMissing():
 		return "", add, problem.Errorf(problem.CodeVaultExists, "%s is a copy of vault %s, which is in use at %s. Nothing was changed.",
 			disk.vaultDir, v.Name(), v.State().Location).
-			Hint(shell.Command("to use the copy instead: sudo btrmesh vault add %s %s", v.Name(), disk.vaultDir))
+			Hint(hint.VaultAdd.For(v.Name(), disk.vaultDir).Intro("to use the copy instead"))
 	case v != nil && disk.isCopy:
 		return v.PoolName(), control.AddVault{Name: v.Name(), Location: disk.vaultDir}, nil
 	case v != nil && !v.View().IsOpen():
@@ -129,7 +130,7 @@ func (a *API) poolOn(ctx context.Context, disk namedDisk) (string, error) {
 		return "", a.checkTargetPool(disk.pool)
 	case hasReplicas || a.isPartOfPool(disk):
 		return "", problem.Errorf(problem.CodePoolNotFound, "the btrfs at %s is not a pool.", disk.path).
-			Fact("if the configuration lists the pools, add it there").Hint("btrmesh pool list")
+			Fact("if the configuration lists the pools, add it there").Hint(hint.PoolList)
 	}
 	return "", nil
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 )
@@ -43,15 +43,15 @@ func (a *API) checkNoEarlierVault(ctx context.Context, disk namedDisk, fresh con
 	e := problem.Errorf(problem.CodeVaultExists, "%s has a vault already. Nothing was changed.", disk.path)
 	for _, v := range vaults {
 		if name := removed.nameOf(v); name != "" {
-			e = e.Fact("%s is a vault that you have removed", v.Dir).Hint(step.UseVaultAgain(name, v.Dir))
+			e = e.Fact("%s is a vault that you have removed", v.Dir).Hint(hint.VaultAddAgain.For(name, v.Dir))
 			continue
 		}
 		e = e.Fact("%s %s", v.Dir, describeRelation(v.RelationTo(here), here.Name)).
-			Hint(step.RecoverFrom(v.Dir).Intro("to continue it, with the key on its sheet").String())
+			Hint(step.RecoverFrom(v.Dir).Intro("to continue it, with the key on its sheet"))
 	}
-	e = e.Hint("if it is another machine's, or its key is lost: " + step.AddNewVault(fresh.Name, fresh.Location))
+	e = e.Hint(hint.VaultAddNew.For(fresh.Name, fresh.Location).Intro("if it is another machine's, or its key is lost"))
 	if disk.pool.IsOpen() {
-		e = e.Hint(shell.Command("for unencrypted copies beside it: sudo btrmesh protect --to %s", a.Name()+":"+disk.pool.Name))
+		e = e.Hint(hint.Protect.With("--to", a.Name()+":"+disk.pool.Name).Intro("for unencrypted copies beside it"))
 	}
 	return e
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/roster"
 	"btrmesh/mesh/core/control"
@@ -83,7 +83,7 @@ func (a *API) placesLeavingWith(p state.Peer, isFormer bool, req control.RemoveA
 		}
 		if !isGone {
 			return nil, problem.Usage("%s was removed already, without %s.", p.Name, also.Name).
-				Hint(shell.Command("sudo btrmesh appliance remove %s", also.Name))
+				Hint(hint.ApplianceRemove.For(also.Name))
 		}
 		places = append(places, state.PolicyTarget{Appliance: also.ID})
 	}

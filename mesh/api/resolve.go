@@ -175,7 +175,7 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 	}
 	if strings.ContainsRune(given, utf8.RuneError) { // JSON encoding substitutes it for invalid UTF-8
 		return nil, share, problem.Usage("%q is not UTF-8. Share names must be valid UTF-8.", given).
-			Fact("rename the share first, with sudo mv in its parent directory")
+			Fact("rename the share first")
 	}
 	for _, p := range a.Engine.Pools.All(ctx) {
 		for _, name := range slices.Compact([]string{given, strings.TrimPrefix(given, p.Name+":")}) { // a name may have a colon

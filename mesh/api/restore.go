@@ -7,9 +7,9 @@ import (
 
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/failover"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/snapshots"
@@ -49,7 +49,7 @@ func describePlan(plan restore.Plan) *control.RestorePlan {
 
 // suggestTolerance adds the command that accepts the shortfall for which a restore has failed. command is
 // the failed one without the options of given.
-func suggestTolerance(e *problem.Error, command string, given fileapi.Tolerance) *problem.Error {
+func suggestTolerance(e *problem.Error, command hint.Hint, given fileapi.Tolerance) *problem.Error {
 	switch e.Code {
 	case problem.CodePartMissing:
 		given.AllowMissing = true
@@ -58,21 +58,7 @@ func suggestTolerance(e *problem.Error, command string, given fileapi.Tolerance)
 	default:
 		return e
 	}
-	if given.AllowMissing {
-		command += " --allow-missing"
-	}
-	if given.SkipDamaged {
-		command += " --skip-damaged"
-	}
-	return e.Hint(command)
-}
-
-// option returns a flag with its quoted value, or "" if there is none.
-func option(flag, value string) string {
-	if value == "" {
-		return ""
-	}
-	return " " + flag + shell.Command(" %s", value)
+	return e.Hint(command.SwitchIf("--allow-missing", given.AllowMissing).SwitchIf("--skip-damaged", given.SkipDamaged))
 }
 
 // RestoreTask creates a writable share from a snapshot of a task.
@@ -87,7 +73,7 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 		return err
 	}
 	request := restore.Request{Snapshot: which, As: req.As, Accept: toleranceOf(req.Tolerance)}
-	command := shell.Command("sudo btrmesh task restore %s", t.Name) + option("--snapshot", req.Snapshot) + option("--as", req.As)
+	command := hint.TaskRestore.For(t.Name).With("--snapshot", req.Snapshot).With("--as", req.As)
 	sendWithHints := func(progress control.Operation) error {
 		if which.Before.IsZero() {
 			progress.Snapshot = cmp.Or(progress.Snapshot, which.Text)
@@ -153,8 +139,7 @@ func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (c
 	}
 	restored, err := a.svc.Restores.Restore(ctx, r, request, req.Pool, req.DryRun)
 	if err != nil {
-		command := shell.Command("sudo btrmesh replica restore %s", r.Address) +
-			option("--snapshot", req.Snapshot) + option("--as", req.As) + option("--pool", req.Pool)
+		command := hint.ReplicaRestore.For(r.Address).With("--snapshot", req.Snapshot).With("--as", req.As).With("--pool", req.Pool)
 		return control.RestoredShare{Plan: req.Would("restore %s of %s", snap.Dir, r.Address)}, withTolerance(err, command, req.Tolerance)
 	}
 	done := a.describeRestored(r, req.As, restored)
@@ -169,7 +154,7 @@ func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (c
 }
 
 // withTolerance applies suggestTolerance to an error for users, and returns any other unchanged.
-func withTolerance(err error, command string, given fileapi.Tolerance) error {
+func withTolerance(err error, command hint.Hint, given fileapi.Tolerance) error {
 	if e, isExplained := errors.AsType[*problem.Error](err); isExplained {
 		return suggestTolerance(e, command, given)
 	}
@@ -187,7 +172,7 @@ func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (c
 	plan := req.Would("promote %s", r.Address)
 	restored, err := a.svc.Failover.Promote(ctx, r, as, toleranceOf(req.Tolerance), req.DryRun)
 	if err != nil {
-		command := shell.Command("sudo btrmesh replica promote %s", r.Address) + option("--as", req.As)
+		command := hint.ReplicaPromote.For(r.Address).With("--as", req.As)
 		return control.RestoredShare{Plan: plan}, withTolerance(err, command, req.Tolerance)
 	}
 	done := a.describeRestored(r, as, restored)
@@ -205,20 +190,20 @@ func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (c
 }
 
 // copyHint returns the hint that status has for the share that was just made from r, or "" if that needs no task.
-func (a *API) copyHint(ctx context.Context, r inventory.Replica) string {
+func (a *API) copyHint(ctx context.Context, r inventory.Replica) hint.Hint {
 	if _, err := a.svc.Inventory.Ask(ctx, a.Me); err != nil { // the promotion has succeeded, and status reports this
-		return "btrmesh status"
+		return hint.Status
 	}
 	tree := sharetree.Of(a.svc.Inventory.Current())
 	promoted, _ := tree.Copy(r.Route())
 	share := tree.PromotedFrom(promoted)
 	if share == nil || len(share.Tasks) > 0 {
-		return ""
+		return hint.Hint{}
 	}
 	if steps := a.svc.View.Adviser.ForUnsent(share); len(steps) > 0 {
-		return steps[0].Remark("").String()
+		return steps[0].Remark("")
 	}
-	return ""
+	return hint.Hint{}
 }
 
 func (a *API) describeRestored(r inventory.Replica, as string, restored restore.Restored) control.RestoredShare {
@@ -283,7 +268,7 @@ func (a *API) addReversal(ctx context.Context, reversal failover.Reversal, req c
 	}
 	if add.Pool == "" {
 		return control.ReversedReplica{}, problem.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.From, r.Share).
-			Hint(shell.Command("btrmesh pool list --on %s", r.From))
+			Hint(hint.PoolList.With("--on", r.From))
 	}
 	change, first, err := a.addTask(ctx, add, reversal.Ends, true)
 	if err != nil {

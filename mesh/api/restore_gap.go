@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 )
 
@@ -15,12 +14,12 @@ func describeGapNotice(subject string, n restore.Notice) (string, bool) {
 	case restore.PartLeftEmpty:
 		text := "the nested subvolume " + subject + " is left empty, because " + reasonOfGap(n.Gap, " for this snapshot")
 		if n.Moved.Snapshot != "" {
-			text += ". To fill it from its nearest snapshot: " + restoreEarlier(n.Moved)
+			text += ". To fill it from its nearest snapshot: " + restoreEarlier(n.Moved).String()
 		}
 		return text, true
 	case restore.PartNotReverted:
 		text := "the nested subvolume " + subject + " stays as it is, because " + reasonOfGap(n.Gap, "")
-		if n.Next.Action == step.Rollback {
+		if !n.Next.IsZero() {
 			text += ". " + n.Next.Intro("To return it to its nearest snapshot").String()
 		}
 		return text, true

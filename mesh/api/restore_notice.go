@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -97,7 +98,7 @@ func describeNotice(n restore.Notice) string {
 		return about("the share was already promoted on " + n.Appliance)
 	case restore.WorkElsewhere:
 		if n.Task != "" {
-			return n.Appliance + " has work that " + subject + " lacks. Restore it beside the share: " + restoreBeside(n)
+			return n.Appliance + " has work that " + subject + " lacks. Restore it beside the share: " + restoreBeside(n).String()
 		}
 		return about(describeTip(n))
 	case restore.NewerMayExist:
@@ -118,7 +119,7 @@ func describeNotice(n restore.Notice) string {
 	case restore.PartInHandover:
 		return fmt.Sprintf("the handover of the nested subvolume %s had not finished, so %s may have later changes", subject, n.Appliance)
 	case restore.NotAnAncestor:
-		return shell.Command("the files were copied one by one, so if this replaces the share, run: sudo btrmesh task run %s --full", n.Task)
+		return hint.TaskRun.For(n.Task).Switch("--full").Intro("the files were copied one by one, so if this replaces the share, run").String()
 	case restore.NoCommonSnapshot:
 		return n.Task + " has no snapshot in common with its target, so its first run is full"
 	case restore.LeftOutPromoted:
@@ -132,7 +133,7 @@ func describeNotice(n restore.Notice) string {
 		if n.Snapshot != "" {
 			fate = " was never copied as a subvolume. If it was a folder before, snapshot " + n.Snapshot + " has its files"
 		}
-		return subject + fate + ". To end its task: " + shell.Command("sudo btrmesh task disable %s", n.Task)
+		return subject + fate + ". To end its task: " + hint.TaskDisable.For(n.Task).String()
 	case restore.StaysFolder:
 		return describeFolderInstead(n)
 	case restore.Postponed:
@@ -159,7 +160,7 @@ func describeNotice(n restore.Notice) string {
 		return about("this copy leaves out " + n.Ignored.String() + "; those files are not restored" + elsewhere)
 	case restore.IgnoredFilesElsewhere:
 		return subject + " came back without its ignored files. To add those that " + n.Appliance + " has: " +
-			shell.Command("sudo btrmesh restore %s", n.Pool+":"+n.Share)
+			hint.Restore.For(n.Pool+":"+n.Share).String()
 	case restore.EmptyPassedOver:
 		return about("the newer snapshot " + n.Snapshot + " is passed over, because its patterns leave out every file")
 	case restore.IgnoredFilesStay:
@@ -167,7 +168,7 @@ func describeNotice(n restore.Notice) string {
 	case restore.AbsentFromVault:
 		return "vault " + n.Pool + " has no snapshot of " + btrfs.Some(n.Names)
 	case restore.OtherVault:
-		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: " + step.RecoverFrom(step.Location).String()
+		return "vault " + n.Pool + " has copies too, which may be newer. To use and continue them: " + step.RecoverFromAny().String()
 	case restore.NewerVault:
 		return "the same disk has a newer vault than " + n.Pool + ", with its own recovery sheet. " +
 			step.RecoverFrom(n.Names[0]).Intro("Unless another machine uses it, recover from it too").String()
@@ -185,10 +186,10 @@ func describeNotice(n restore.Notice) string {
 	case restore.HadMoved:
 		return subject + " had moved to another appliance, and was not found there. That appliance and its copies may have newer work"
 	case restore.StaysDisabled:
-		return shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", n.Task)
+		return hint.TaskEnable.For(n.Task).Introf("%s was not running and stays disabled. To start it", n.Task).String()
 	case restore.PolicyKept:
 		return "the earlier policy " + n.Policy.Name + " is not restored, because one with other rules has its name here. " +
-			"To have both: " + addPolicyCommand(*n.Policy)
+			"To have both: " + addPolicyCommand(*n.Policy).String()
 	case restore.SettingsGuessed:
 		return "the settings of " + subject + " are only partly known; check its tasks afterwards, and add any policy again"
 	case restore.OtherHolder:
@@ -209,17 +210,13 @@ func describeNotice(n restore.Notice) string {
 		return fmt.Sprintf("nothing is copied to %s for now: %s", n.Pool, n.Problem)
 	case restore.HolderUntrusted:
 		return fmt.Sprintf("%s is not trusted with this appliance's files, so its copies of %s do not continue. If it is your holder: %s",
-			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))
+			n.Appliance, btrfs.Some(n.Names), hint.ApplianceTrust.For(n.Appliance))
 	}
 	return about(fmt.Sprintf("notice %d", n.Kind))
 }
 
-func restoreEarlier(files restore.EarlierFiles) string {
-	command := shell.Command("sudo btrmesh restore %s --at %s", files.From, files.Snapshot)
-	if files.To != "" {
-		command += " --to " + shell.Quote(files.To)
-	}
-	return command
+func restoreEarlier(files restore.EarlierFiles) hint.Hint {
+	return hint.Restore.For(files.From).With("--at", files.Snapshot).With("--to", files.To)
 }
 
 // describeOtherTime says that a part and its share are from different times, and how to get the files that neither has.
@@ -228,16 +225,16 @@ func describeOtherTime(subject string, n restore.Notice) string {
 	if n.Moved.Snapshot == "" {
 		return text
 	}
-	return text + ". Files that moved between them may be in neither. To get those, and any deleted since: " + restoreEarlier(n.Moved)
+	return text + ". Files that moved between them may be in neither. To get those, and any deleted since: " + restoreEarlier(n.Moved).String()
 }
 
 // describeFolderInstead says that a recovery leaves a folder in the place of a part.
 func describeFolderInstead(n restore.Notice) string {
 	text := n.Share + " is a folder of the share around it, and does not return as a subvolume. "
 	if n.Last.Task == "" {
-		return text + shell.Command("Afterwards, end its tasks: sudo btrmesh task archive %s", n.Pool+":"+n.Share)
+		return text + hint.TaskArchive.For(n.Pool+":"+n.Share).Intro("Afterwards, end its tasks").String()
 	}
-	return text + "The subvolume may have newer work. To get its last copy while that place is available: " + restoreLastCopy(n.Last)
+	return text + "The subvolume may have newer work. To get its last copy while that place is available: " + restoreLastCopy(n.Last).String()
 }
 
 // describeFormerFolder says how to get the files that a part without a copy had as a folder.
@@ -247,9 +244,9 @@ func describeFormerFolder(subject string, folder restore.FormerFolder) string {
 	}
 	command := restoreEarlier(folder.EarlierFiles)
 	if folder.IsCertain {
-		return subject + " was converted from a folder after snapshot " + folder.Snapshot + ". To get its files of that time: " + command
+		return subject + " was converted from a folder after snapshot " + folder.Snapshot + ". To get its files of that time: " + command.String()
 	}
-	return subject + " became a subvolume after snapshot " + folder.Snapshot + ". If it was a folder then, to get its files: " + command
+	return subject + " became a subvolume after snapshot " + folder.Snapshot + ". If it was a folder then, to get its files: " + command.String()
 }
 
 // describeLastCopy says why a share or part is left out, and how to get it.
@@ -259,31 +256,29 @@ func describeLastCopy(last restore.LastCopy) string {
 		subject = "an earlier share that was also called " + subject
 	}
 	if last.Task != "" {
-		return subject + " is left out, because it is no longer copied. To restore its last copy: " + restoreLastCopy(last)
+		return subject + " is left out, because it is no longer copied. To restore its last copy: " + restoreLastCopy(last).String()
 	}
 	return subject + " is left out: it was excluded or deleted on purpose, or its tasks were archived. To restore its last copy, " +
-		restoreLastCopy(last)
+		restoreLastCopy(last).String()
 }
 
-func restoreLastCopy(last restore.LastCopy) string {
+func restoreLastCopy(last restore.LastCopy) hint.Hint {
 	as := strings.ReplaceAll(last.Share, "/", "-") + "-last"
 	if last.Task != "" {
-		return shell.Command("sudo btrmesh task restore %s --as %s", last.Task, as)
+		return hint.TaskRestore.For(last.Task).With("--as", as)
 	}
-	return shell.Command("on %s: sudo btrmesh replica restore %s --as %s", last.Holder, last.Replica, as)
+	return hint.ReplicaRestore.For(last.Replica).With("--as", as).On(last.Holder)
 }
 
 // addPolicyCommand returns the command that adds an omitted policy under its free name.
-func addPolicyCommand(p restore.OmittedPolicy) string {
-	words := []string{shell.Command("sudo btrmesh policy add %s", p.FreeName)}
+func addPolicyCommand(p restore.OmittedPolicy) hint.Hint {
+	command := hint.PolicyAdd.For(p.FreeName).SwitchIf("--all", len(p.Shares) == 0)
 	add := func(flag string, values ...string) {
 		for _, value := range values {
-			words = append(words, "--"+flag, shell.Quote(value))
+			command = command.WithFlags(hint.NewFlag("--"+flag, value))
 		}
 	}
-	if len(p.Shares) == 0 {
-		words = append(words, "--all")
-	}
+
 	add("share", p.Shares...)
 	for _, entry := range p.Exclude { // a recovery does not bring those shares back, and only a glob may match nothing
 		add("exclude", placement.AsGlob(entry))
@@ -299,8 +294,8 @@ func addPolicyCommand(p restore.OmittedPolicy) string {
 	}
 	for _, in := range setting.Inputs() {
 		if text := in.Text(p.Settings); text != "" && text != in.Text(setting.Defaults(false)) {
-			words = append(words, in.Flags(p.Settings)...)
+			command = command.WithFlags(in.Flags(p.Settings)...)
 		}
 	}
-	return strings.Join(words, " ")
+	return command
 }

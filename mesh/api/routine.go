@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/incident"
@@ -78,7 +78,7 @@ func (a *API) declareRoutines(ctx context.Context, inv *inventory.Inventory, req
 		if len(keepers) == 0 {
 			return nil, problem.Errorf(problem.CodeShareNotFound, "%s neither protects nor holds a share %q%s.",
 				a.Name(), name, say.Prefixed(" of ", req.From)).
-				Hint("btrmesh status")
+				Hint(hint.Status)
 		}
 		before := len(declared)
 		for _, family := range bySource(keepers) {
@@ -127,8 +127,8 @@ func routineFor(family []routineKeeper, changes incident.Changes) (model.Routine
 		routine = max(routine, k.routine, model.Routine(k.chore))
 		if changes.In(k.share).Open().HasEvidence() {
 			return 0, problem.Usage("files of %s were replaced by unreadable ones. Such a change cannot be routine.", k.share).
-				Hint("sudo btrmesh status").
-				Hint(shell.Command("if you encrypted them yourself: sudo btrmesh acknowledge %s", k.share))
+				Hint(hint.Status.AsRoot()).
+				Hint(hint.Acknowledge.For(k.share).Intro("if you encrypted them yourself"))
 		}
 		for _, alarm := range k.alarmsAmong(changes) {
 			if alarm.Kind == model.MassChange && !alarm.HasEvidence() {
@@ -167,16 +167,16 @@ func (a *API) describeRoutine(inv *inventory.Inventory, root routineKeeper, rout
 	for _, c := range inv.Copies() {
 		writer, _ := inv.Writer(c.Route())
 		isOnTarget := root.source == a.Me && c.ID.Source == a.Me && c.ID.Holder != a.Me && writer.ShareName == root.share
-		hint := a.svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge %s --from %s --routine", root.share, a.Name()))
-		if isOnTarget && c.SeeksEvidence && c.Routine < routine && !c.Guard.Off && !slices.Contains(shown.Next, hint) {
-			shown.Next = append(shown.Next, hint)
+		fix := a.svc.View.On(c.ID.Holder, hint.Acknowledge.For(root.share).With("--from", a.Name()).Switch("--routine"))
+		if isOnTarget && c.SeeksEvidence && c.Routine < routine && !c.Guard.Off && !shown.Next.Has(fix) {
+			shown.Next = append(shown.Next, fix)
 		}
 	}
 	return shown
 }
 
-func undoRoutine(address string) string {
-	return shell.Command("sudo btrmesh replica guard %s %s", address, control.GuardDefault)
+func undoRoutine(address string) hint.Hint {
+	return hint.ReplicaGuard.For(address, control.GuardDefault)
 }
 
 // endRoutine withdraws the answer for the share of a subject and for its parts. It reports whether there was one.

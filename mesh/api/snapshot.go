@@ -7,10 +7,10 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
@@ -42,7 +42,7 @@ func (a *API) findSubject(ctx context.Context, given string) (snapshots.Subject,
 	if shareErr == nil {
 		return snapshots.Subject{}, problem.Errorf(problem.CodeSnapshotNotFound,
 			"%s has no task, so btrmesh keeps no snapshots of it.", share.Name).
-			Hint(shell.Command("sudo btrmesh task add %s --local-only --every 1h", given))
+			Hint(hint.TaskAdd.For(given).Switch("--local-only").With("--every", "1h"))
 	}
 	r, err := a.findReplica(ctx, given)
 	if err != nil && problem.AsError(err).Code != problem.CodeAmbiguous && !strings.Contains(given, "@") {

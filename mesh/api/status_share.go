@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
@@ -52,7 +53,7 @@ func (a *API) subjectOfStatus(ctx context.Context, st control.Status, req contro
 	if near := problem.Nearest(req.Appliance, names); near != "" {
 		e.Msg += " Did you mean " + near + "?"
 	}
-	return nil, e.Hint("btrmesh share list --all").Hint("btrmesh appliance list")
+	return nil, e.Hint(hint.ShareList.Switch("--all")).Hint(hint.ApplianceList)
 }
 
 // findAnyShare resolves a local share, or else the shares of the mesh that are called SHARE, POOL:SHARE or

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -60,7 +61,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	}
 	if len(all) == 0 && len(scope) == 0 && len(planned) == 0 && a.awaitsRecovery() {
 		return problem.Errorf(problem.CodeTaskNotFound, "the shares of this appliance have not been recovered yet.").
-			Hint(step.Recover().String())
+			Hint(step.Recover())
 	}
 	if err := scope.checkProtected(selected, planned); err != nil {
 		if len(all) == 0 && len(scope) == 0 {
@@ -122,7 +123,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		mentions = append(a.mentionMassChanges(scope), mentions...)
 		if len(mentions) > 0 {
 			result.Warnings = append(result.Warnings, mentions...)
-			result.Next = append(result.Next, "sudo btrmesh status")
+			result.Next = append(result.Next, hint.Status.AsRoot())
 		}
 	}
 	returned := a.returnedTasks()
@@ -231,10 +232,10 @@ func (a *API) applyPolicies(ctx context.Context, scope syncScope, place syncPlac
 		if !scope.has(g.Share.PoolName, g.Share.Name) || !place.lacks(g, policies) {
 			continue
 		}
-		trouble, hint := a.svc.View.Shortage(g)
+		trouble, fix := a.svc.View.Shortage(g)
 		e := problem.Errorf(problem.CodeSyncIncomplete, "a copy has no place: %s.", trouble)
-		if hint != "" {
-			e = e.Hint(hint)
+		if !fix.IsZero() {
+			e = e.Hint(fix)
 		}
 		copies = append(copies, control.SyncCopy{Share: g.Share.Name, Result: control.ResultFailed, Error: e})
 	}

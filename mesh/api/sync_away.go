@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/tasks"
@@ -51,7 +52,7 @@ func (a *API) awayError(ctx context.Context, away tasks.Syncing, places []tasks.
 		isCopied, err := a.svc.Source.HasPresentState(ctx, t.Name, present)
 		if err != nil {
 			return problem.Errorf(problem.CodeSyncIncomplete, "it is away, and the share cannot be compared with its last copy: %s.", err).
-				Hint("btrmesh status")
+				Hint(hint.Status)
 		}
 		if isCopied {
 			return nil
@@ -68,9 +69,9 @@ func (a *API) errNotTaken(away tasks.Syncing, filtered []state.Task) *problem.Er
 	}
 	if !away.Asleep {
 		return problem.Errorf(problem.CodePoolAbsent, "the disk is not mounted, and %s.", others).
-			Hint("plug in and mount a disk, then: sudo btrmesh sync")
+			Hint(hint.Sync.Intro("plug in and mount a disk, then"))
 	}
 	name := a.Peers.NameOf(away.Task.Target)
 	return problem.Errorf(problem.CodePeerUnreachable, "%s is off, and %s.", name, others).
-		Hint("switch " + name + " on, then: sudo btrmesh sync")
+		Hint(hint.Sync.Introf("switch %s on, then", name))
 }

@@ -5,7 +5,6 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -22,7 +21,7 @@ func (a *API) explainMove(code string, moves []sharetree.Move, task string) *pro
 		if m.Stage == sharetree.TakenOver {
 			e = problem.Errorf(code, "%s has taken the share over in a failover. Keep clients away from it here.", target)
 		}
-		e.Hints = step.Hints(a.svc.View.Adviser.ForMove(m, seq.Filter(moves, m.GoesWith)...)...)
+		e.Hints = a.svc.View.Adviser.ForMove(m, seq.Filter(moves, m.GoesWith)...)
 		return e
 	}
 	return nil

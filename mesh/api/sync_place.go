@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
@@ -85,7 +85,7 @@ func (a *API) placeAt(ctx context.Context, path string) (string, error) {
 
 func errNothingSent(place string) error {
 	return problem.Errorf(problem.CodeTaskNotFound, "no enabled task sends copies to %s.", place).
-		Hint("btrmesh task list").Hint(shell.Command("to start: sudo btrmesh protect --to %s", place))
+		Hint(hint.TaskList).Hint(hint.Protect.With("--to", place).Intro("to start"))
 }
 
 // failAway fails the copies whose place is away. The owner has asked for that very place.
@@ -94,10 +94,10 @@ func (a *API) failAway(copies []control.SyncCopy) {
 		switch {
 		case c.Result != control.ResultAway:
 		case strings.HasPrefix(c.Place, a.Name()+":"):
-			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "the disk is not mounted.").Hint("plug it in and mount it, then repeat the command")
+			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "the disk is not mounted.").Hint(hint.Say("plug it in and mount it, then repeat the command"))
 		default:
 			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "its appliance is off, or the disk is not mounted there.").
-				Hint("bring it back, then repeat the command")
+				Hint(hint.Say("bring it back, then repeat the command"))
 		}
 	}
 }

@@ -7,10 +7,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
@@ -38,7 +37,7 @@ func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Prote
 			}
 			if steps := a.svc.View.Adviser.ForRunOfGone(whole, t, c.Error.Code == problem.CodeNotASubvolume); len(steps) > 0 {
 				c.Error = copyOfError(c.Error)
-				c.Error.Hints = step.Hints(steps...)
+				c.Error.Hints = steps
 			}
 		}
 	}
@@ -53,7 +52,7 @@ func (a *API) adviseOnAbsent(ended []tasks.Syncing, copies []control.SyncCopy) {
 		}
 		if steps := a.svc.View.Adviser.ForAbsentTarget(inv, a.svc.Inventory.Task(one.Task)); len(steps) > 0 {
 			copies[i].Error = copyOfError(copies[i].Error)
-			copies[i].Error.Hints = step.Append(copies[i].Error.Hints, steps...)
+			copies[i].Error.Hints = copies[i].Error.Hints.Append(steps...)
 		}
 	}
 }
@@ -65,7 +64,7 @@ var missingShareCodes = []string{problem.CodeShareNotFound, problem.CodeNoCommon
 func omittedParts(assessed []health.Protection) (copies []control.SyncCopy) {
 	for _, p := range assessed {
 		for _, part := range p.Omits {
-			e := problem.Errorf(problem.CodeSyncIncomplete, "no task copies this nested subvolume.").Hint("btrmesh status")
+			e := problem.Errorf(problem.CodeSyncIncomplete, "no task copies this nested subvolume.").Hint(hint.Status)
 			copies = append(copies, control.SyncCopy{Share: p.Name + "/" + part, Result: control.ResultFailed, Error: e})
 		}
 	}
@@ -149,7 +148,7 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 		shown.Result = control.ResultAway
 	case tasks.SyncRetired:
 		shown.Error = problem.Errorf(problem.CodeSyncIncomplete, "its task was stopped during the sync, and no other place took the copy.").
-			Hint("sudo btrmesh sync")
+			Hint(hint.Sync)
 	case tasks.SyncRefused, tasks.SyncOffline:
 		shown.Error = problem.AsError(one.Err)
 	}
@@ -163,9 +162,9 @@ func (a *API) runError(one tasks.Syncing) *problem.Error {
 		return e
 	}
 	if one.Task.Target != a.Me {
-		e = e.Hint(shell.Command("btrmesh ping %s", a.Peers.NameOf(one.Task.Target)))
+		e = e.Hint(hint.Ping.For(a.Peers.NameOf(one.Task.Target)))
 	}
-	return e.Hint("the copy is retried automatically; to retry it now: sudo btrmesh sync")
+	return e.Hint(hint.Sync.Intro("the copy is retried automatically; to retry it now"))
 }
 
 // blockedError explains why t cannot run. If one of its local pools is unusable, the hints of that pool come first.
@@ -183,7 +182,7 @@ func (a *API) blockedError(t state.Task, reason string) *problem.Error {
 	if disk, isListed := a.Engine.Pools.Named(t.TargetPool); isListed {
 		e.Hints = append(e.Hints, a.svc.Warnings.ExpectedDisk(disk, t).Hints...)
 	}
-	return e.Hint(shell.Command("btrmesh task show %s", t.Name))
+	return e.Hint(hint.TaskShow.For(t.Name))
 }
 
 // failsSync reports whether a copy makes the sync fail. It is the only place that decides this.
@@ -200,13 +199,13 @@ func syncError(copies []control.SyncCopy) *problem.Error {
 		return nil
 	}
 	var causes []cause
-	var hints []string
+	var hints hint.List
 	shares := map[cause][]string{}
 	for _, c := range failed {
 		key := cause{c.Place, c.Error.Msg}
 		if shares[key] == nil {
 			causes = append(causes, key)
-			hints = append(hints, seq.Filter(c.Error.Hints, func(hint string) bool { return !slices.Contains(hints, hint) })...)
+			hints = append(hints, c.Error.Hints...).Unique()
 		}
 		shares[key] = append(shares[key], c.Share)
 	}
@@ -218,11 +217,11 @@ func syncError(copies []control.SyncCopy) *problem.Error {
 		}
 		e = e.Fact("%s: %s", subject, key.text)
 	}
-	hints, lastResorts := step.SplitLastResorts(hints)
+	hints, lastResorts := hints.SplitLastResorts()
 	lastResorts = lastResorts[:min(len(lastResorts), maxSyncHints/2)]
 	hints = hints[:min(len(hints), maxSyncHints-len(lastResorts))]
-	for _, hint := range slices.Concat(hints, lastResorts) {
-		e = e.Hint(hint)
+	for _, fix := range slices.Concat(hints, lastResorts) {
+		e = e.Hint(fix)
 	}
 	return e
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -48,9 +48,9 @@ func (s syncScope) checkProtected(selected []state.Task, planned []control.SyncC
 	isEnabled := func(t state.Task) bool { return t.Enabled }
 	if len(s) == 0 && len(planned) == 0 && !slices.ContainsFunc(selected, isEnabled) {
 		if len(selected) > 0 {
-			return problem.Errorf(problem.CodeTaskDisabled, "all tasks are disabled.").Hint("btrmesh task list")
+			return problem.Errorf(problem.CodeTaskDisabled, "all tasks are disabled.").Hint(hint.TaskList)
 		}
-		return problem.Errorf(problem.CodeTaskNotFound, "no share of this appliance is protected yet.").Hint("sudo btrmesh protect")
+		return problem.Errorf(problem.CodeTaskNotFound, "no share of this appliance is protected yet.").Hint(hint.Protect)
 	}
 	for _, root := range s {
 		own := seq.Filter(selected, func(t state.Task) bool { return root.is(t.PoolName, t.Share) })
@@ -61,7 +61,7 @@ func (s syncScope) checkProtected(selected []state.Task, planned []control.SyncC
 			return fail.TaskDisabled(own[0].Name)
 		default:
 			return problem.Errorf(problem.CodeTaskNotFound, "%s is not protected yet.", root.given).
-				Hint(shell.Command("sudo btrmesh protect %s", root.given))
+				Hint(hint.Protect.For(root.given))
 		}
 	}
 	return nil

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/tasks"
@@ -63,7 +63,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 		return control.TaskChange{}, err
 	}
 	if len(req.Set) == 0 || string(req.Set) == "{}" {
-		return control.TaskChange{}, problem.Usage("no setting to change was given.").Hint("btrmesh task edit --help")
+		return control.TaskChange{}, problem.Usage("no setting to change was given.").Hint(hint.TaskEdit.Help())
 	}
 	patch, err := tasks.ParsePatch(req.Set)
 	if err != nil {
@@ -212,7 +212,7 @@ func describeRunRequest(requested tasks.RunRequest) control.RunStarted {
 		Task: requested.Task, Run: requested.Run, AskedAt: requested.AskedAt, Already: requested.Already, Waiting: requested.Waiting,
 	}
 	if requested.OutsideWindow {
-		started.Cure = shell.Command("sudo btrmesh task edit %s --window off", requested.Task)
+		started.Cure = hint.TaskEdit.For(requested.Task).With("--window", "off")
 	}
 	return started
 }

@@ -7,10 +7,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -98,9 +98,9 @@ func (a *API) addTask(
 		change.Warnings = append(change.Warnings, "local snapshots are lost with their disk; they are not a backup")
 	}
 	if ends.Target.Draining && ends.From.IsZero() {
-		change.Warnings = append(change.Warnings, shell.Command(
-			"%s is being drained, so this task will be replaced and archived. To keep it: sudo btrmesh appliance drain %[1]s --undo",
-			ends.Target.Name))
+		keep := hint.ApplianceDrain.For(ends.Target.Name).Switch("--undo")
+		change.Warnings = append(change.Warnings,
+			fmt.Sprintf("%s is being drained, so this task will be replaced and archived. To keep it: %s", ends.Target.Name, keep))
 	}
 	return a.withIgnored(ctx, change, added.Task), added.First, nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
@@ -43,6 +43,6 @@ func (a *API) withPlaced(change control.TaskChange, placed []policy.Placed, targ
 	}
 	change.Placed = a.showPlaced(placed)
 	change.Caveats = append(change.Caveats, fmt.Sprintf("policies trust an appliance that you name, so %s also gets %s. To prevent that: %s",
-		target, btrfs.Some(shares), shell.Command("sudo btrmesh appliance trust %s --undo", target)))
+		target, btrfs.Some(shares), hint.ApplianceTrust.For(target).Switch("--undo")))
 	return change
 }

@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tidy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -19,7 +19,7 @@ func (a *API) Tidy(ctx context.Context, req control.Tidy) (control.Tidied, error
 	if err != nil {
 		return control.Tidied{}, err
 	}
-	return a.describeTidying(result, req.Would("delete what ended failovers have left on %s", a.Name()), "sudo btrmesh tidy"), nil
+	return a.describeTidying(result, req.Would("delete what ended failovers have left on %s", a.Name()), hint.Tidy), nil
 }
 
 // Forget stops copying a share, and deletes its snapshots and copies on this appliance.
@@ -28,7 +28,7 @@ func (a *API) Forget(ctx context.Context, req control.Forget) (control.Tidied, e
 	if err != nil {
 		return control.Tidied{}, err
 	}
-	onHolder := shell.Command("sudo btrmesh share forget %s", result.Share+"@"+a.Name())
+	onHolder := hint.ShareForget.For(result.Share + "@" + a.Name())
 	return a.describeTidying(result, req.Would("forget %s on %s", req.Share, a.Name()), onHolder), nil
 }
 
@@ -37,7 +37,7 @@ var leftoverKinds = map[tidy.Kind]control.LeftoverKind{
 }
 
 // describeTidying converts a result. plan is nil unless it is that of a dry run. elsewhere is the command for the other members.
-func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere string) control.Tidied {
+func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere hint.Hint) control.Tidied {
 	shown := control.Tidied{
 		Appliance: a.Name(), Policies: result.Policies, Tasks: result.Tasks, Deleted: []control.Leftover{}, Kept: []control.Leftover{},
 	}
@@ -56,9 +56,9 @@ func (a *API) describeTidying(result tidy.Result, plan *control.Plan, elsewhere 
 		leftover.Hints = refusal.Hints
 		shown.Kept = append(shown.Kept, leftover)
 	}
-	var next []string
+	var next hint.List
 	for _, member := range result.Elsewhere {
-		next = append(next, shell.Command("next, on %s: ", a.Peers.NameOf(member))+elsewhere)
+		next = append(next, elsewhere.On(a.Peers.NameOf(member)).Intro("next,"))
 	}
 	shown.Next = next
 	if plan != nil && shown.ChangesAnything() {

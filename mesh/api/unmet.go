@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/state"
@@ -40,7 +41,7 @@ const noDeltaInVault = "--delta has no effect on a vault, which always stores on
 // unmetByTask returns warnings about the requested settings that t cannot use.
 func unmetByTask(t state.Task, requested task.Settings) []string {
 	if t.Phase == task.Archived {
-		return []string{t.Name + " is archived, so its settings have no effect; btrmesh task list shows the tasks that run"}
+		return []string{t.Name + " is archived, so its settings have no effect"}
 	}
 	if requested.Delta == task.DeltaOff && model.IsVault(t.TargetPool) {
 		return []string{noDeltaInVault}
@@ -54,9 +55,9 @@ func otherTasksWarning(others []state.Task) string {
 	for _, t := range others {
 		names = append(names, t.Name)
 	}
-	command := shell.Command("sudo btrmesh task edit %s", others[0].Name)
+	command := hint.TaskEdit.For(others[0].Name)
 	if others[0].Policy != "" {
-		command = shell.Command("sudo btrmesh policy edit %s", others[0].Policy)
+		command = hint.PolicyEdit.For(others[0].Policy)
 	}
-	return "the policy does not maintain " + btrfs.Some(names) + "; give your options to \"" + command + "\" instead"
+	return "the policy does not maintain " + btrfs.Some(names) + "; give your options to \"" + command.String() + "\" instead"
 }

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
@@ -294,7 +295,7 @@ func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *problem.Error
 		e = e.Fact("and %d more", len(c.Damaged)-maxListed)
 	}
 	return e.Fact("the next run uploads whatever the shares still have; a snapshot that stays damaged can be deleted").
-		Hint("sudo btrmesh sync").Hint("btrmesh snapshot list SHARE")
+		Hint(hint.Sync).Hint(hint.SnapshotList.ForBlank("SHARE"))
 }
 
 // PruneVault reclaims the space of deleted snapshots. It continues if the client disconnects.

@@ -3,10 +3,9 @@ package api
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/apiview"
@@ -22,7 +21,7 @@ func (a *API) leftVaultNotes(ctx context.Context, offered []string) (notes []con
 		if slices.Contains(exempt, dir) {
 			continue
 		}
-		hints := step.Hints(step.RecoverFrom(dir).Intro("if it is from an earlier installation of this appliance"))
+		hints := hint.List{step.RecoverFrom(dir).Intro("if it is from an earlier installation of this appliance")}
 		notes = append(notes, apiview.Condition(codeVaultFound, dir, control.Note, hints,
 			"%s holds another vault, which restores do not search.", dir))
 	}
@@ -36,19 +35,18 @@ func (a *API) doubledVaultNotes(policies []state.Policy, tasks []state.Task) (no
 		if !found {
 			continue
 		}
-		targets := []string{shell.Command("--to %s", recovered.Name())}
+		fix := hint.PolicyEdit.For(p.Name).With("--to", recovered.Name())
 		for _, to := range p.Targets {
 			name, isVault := model.VaultOf(to.Pool)
 			if !isVault {
 				name = a.Peers.NameOf(to.Appliance) + say.Prefixed(":", to.Pool)
 			}
 			if to.Pool != other.PoolName() && to.Pool != recovered.PoolName() {
-				targets = append(targets, shell.Command("--to %s", name))
+				fix = fix.With("--to", name)
 			}
 		}
-		hint := shell.Command("to continue only %s and keep both histories: sudo btrmesh policy edit %s ", recovered.Name(), p.Name) +
-			strings.Join(targets, " ") + shell.Command(" --remove-to %s", other.Name())
-		notes = append(notes, apiview.Condition("vault.doubled", p.Name, control.Note, []string{hint},
+		fix = fix.With("--remove-to", other.Name()).Introf("to continue only %s and keep both histories", recovered.Name())
+		notes = append(notes, apiview.Condition("vault.doubled", p.Name, control.Note, hint.List{fix},
 			"shares of policy %s are stored twice on one disk, in the vaults %s and %s.", p.Name, recovered.Name(), other.Name()))
 	}
 	return notes

@@ -9,7 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/ondisk"
-	"btrmesh/internal/step"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/text/apiview"
@@ -62,7 +62,7 @@ func (a *API) removedVaultNotes(ctx context.Context) (notes []control.Condition,
 	for _, disk := range a.svc.VaultJobs.LocalDisks() {
 		for _, v := range a.svc.VaultJobs.InspectOnce(ctx, disk).Vaults {
 			if name := removed.nameOf(v); name != "" {
-				notes = append(notes, apiview.Condition("vault.removed", v.Dir, control.Note, []string{step.UseVaultAgain(name, v.Dir)},
+				notes = append(notes, apiview.Condition("vault.removed", v.Dir, control.Note, hint.List{hint.VaultAddAgain.For(name, v.Dir)},
 					"%s holds a vault that you have removed.", v.Dir))
 			}
 		}

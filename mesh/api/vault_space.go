@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
@@ -109,7 +109,7 @@ func (a *API) measuredVault(v *vaultpool.Vault, holdings []space.Holding, share 
 		use := a.svc.View.SpaceUse(h)
 		use.Name = h.Share
 		for i := range use.Options {
-			use.Options[i].Command += shell.Command(" && sudo btrmesh vault prune %s", v.Name())
+			use.Options[i].Command = use.Options[i].Command.Then(hint.VaultPrune.For(v.Name()))
 		}
 		shown.OtherBytes -= min(use.UsedBytes, shown.OtherBytes)
 		shown.Uses = append(shown.Uses, use)

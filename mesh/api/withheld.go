@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/apiview"
@@ -32,8 +32,8 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 		notes = append(notes, newPoolNote(pool, offered[pool]))
 	}
 	if len(system) > 0 {
-		hint := shell.Command("btrmesh policy show %s  # lists them; protect takes one by its name", system[0].Policy)
-		notes = append(notes, apiview.Condition("share.system", system[0].Share.PoolName, control.Note, []string{hint},
+		fix := hint.PolicyShow.For(system[0].Policy).Remark("lists them; protect takes one by its name")
+		notes = append(notes, apiview.Condition("share.system", system[0].Share.PoolName, control.Note, hint.List{fix},
 			"the subvolumes of the operating system are left out: %s.", btrfs.Some(names)))
 	}
 	return notes
@@ -42,16 +42,16 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 // newPoolNote offers to protect a disk that has appeared since the owner protected all shares.
 func newPoolNote(pool string, shares []string) control.Condition {
 	const code = "pool.unprotected"
-	hints := []string{
-		shell.Command("sudo btrmesh protect --share %s  # copies its shares, also later ones", placement.WholePool(pool)),
-		shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", code, pool),
+	hints := hint.List{
+		hint.Protect.With("--share", placement.WholePool(pool)).Remark("copies its shares, also later ones"),
+		hint.NoticeDismiss.For(code, pool).Remark("if it needs no copy"),
 	}
 	return apiview.Condition(code, pool, control.Note, hints, "pool %s is new, and its shares are not copied: %s.", pool, btrfs.Some(shares))
 }
 
 func rockstorReplicaNote(s placement.Share) control.Condition {
 	subject := s.PoolName + ":" + s.Name
-	hint := shell.Command("sudo btrmesh protect %s  # if that replication has ended and you use the share", subject)
-	return apiview.Condition("share.rockstor_replica", subject, control.Note, []string{hint},
+	fix := hint.Protect.For(subject).Remark("if that replication has ended and you use the share")
+	return apiview.Condition("share.rockstor_replica", subject, control.Note, hint.List{fix},
 		"%s is left out: %s.", s.Name, apiview.SkipReason(placement.RockstorReplica))
 }

@@ -101,8 +101,8 @@ func (s *Server) promoteReplica(r *http.Request) (*form.Form, error) {
 			}
 			made, err := s.API.PromoteReplica(ctx, req)
 			hints := made.Next
-			if made.CopyHint != "" {
-				hints = append(hints, "to give it a copy: "+made.CopyHint)
+			if !made.CopyHint.IsZero() {
+				hints = append(hints, made.CopyHint.Intro("to give it a copy"))
 			}
 			return form.Outcome{Notice: s.plain(say.Promoted(made)), Hints: hints}, err
 		},

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/machine/container"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/web/remedy"
 )
 
@@ -29,14 +29,11 @@ func (s *Server) webRoot(appliance string) string {
 }
 
 // remedies translates hints. It omits those that only name a flag or lead to the local overview.
-func (roots webRoots) remedies(hints []string) (list []shownRemedy) {
-	for _, hint := range hints {
-		r := shownRemedy{Remedy: remedy.Of(hint)}
-		if strings.HasPrefix(hint, "--") || r.Label == remedy.Overview && r.On == "" {
+func (roots webRoots) remedies(hints hint.List) (list []shownRemedy) {
+	for _, h := range hints {
+		r := shownRemedy{Remedy: remedy.Of(h)}
+		if _, isRepetition := h.Repetition(); isRepetition || r.Label == remedy.Overview && r.On == "" {
 			continue
-		}
-		if r.On == "" {
-			r.Command = container.Hints(r.Command)
 		}
 		if r.Label != "" {
 			if root := roots(r.On); root != "" {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/remedy"
@@ -74,8 +75,8 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 		card.Advice = "Files that clients save here are not copied, and a failback moves them to a pinned restore point."
 	}
 	if c.Level == control.Note { // its card has a button for that
-		card.Hints = seq.Filter(card.Hints, func(hint string) bool {
-			r := remedy.Of(hint)
+		card.Hints = seq.Filter(card.Hints, func(fix hint.Hint) bool {
+			r := remedy.Of(fix)
 			return r.Label != remedy.Dismiss || r.On != ""
 		})
 	}
@@ -91,16 +92,16 @@ func offerRecoveryOnce(cards []causeCard) {
 	isOffered := map[button]bool{}
 	for i, card := range cards {
 		cards[i].Hints = nil
-		for _, hint := range card.Hints {
-			r := remedy.Of(hint)
+		for _, fix := range card.Hints {
+			r := remedy.Of(fix)
 			if r.Label == remedy.Recover && isOffered[button{r.On, r.Path}] {
 				cards[i].Advice = cmp.Or(card.Advice, "The recovery above includes this.")
 				continue
 			}
-			cards[i].Hints = append(cards[i].Hints, hint)
+			cards[i].Hints = append(cards[i].Hints, fix)
 		}
-		for _, hint := range card.Hints {
-			r := remedy.Of(hint)
+		for _, fix := range card.Hints {
+			r := remedy.Of(fix)
 			isOffered[button{r.On, r.Path}] = true
 		}
 	}

@@ -4,15 +4,16 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 )
 
 func TestOverview_ShowsEachButtonOnce(t *testing.T) {
 	st := statusOf(1, 1)
 	for _, code := range []string{"share.lost", "share.orphaned", "place.former"} {
-		st.Causes = append(st.Causes, control.Cause{Code: code, Level: control.Degraded, Hints: []string{"sudo btrmesh recover"}})
+		st.Causes = append(st.Causes, control.Cause{Code: code, Level: control.Degraded, Hints: hint.Texts("sudo btrmesh recover")})
 	}
-	st.Causes = append(st.Causes, control.Cause{Level: control.Note, Hints: []string{"sudo btrmesh notice dismiss data.uncopied"}})
+	st.Causes = append(st.Causes, control.Cause{Level: control.Note, Hints: hint.Texts("sudo btrmesh notice dismiss data.uncopied")})
 	got := renderOverview(t, st)
 	for _, label := range []string{">Recover…", ">Dismiss"} {
 		if n := strings.Count(got, label); n != 1 {

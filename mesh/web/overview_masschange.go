@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
 	"btrmesh/mesh/web/remedy"
@@ -57,7 +57,7 @@ func (l locale) massChangeCards(c control.Cause, st control.Status) (cards []cau
 		card := l.massChangeCard(earlier, st)
 		card.IsEarlier = true
 		card.Findings = earlier.Warnings[:min(len(earlier.Warnings), maxFindings)]
-		card.Hints = append([]string{acknowledgeHint(earlier.Alarms[0].Source, alarmedShares(earlier.Alarms))}, routineHints(card)...)
+		card.Hints = append(hint.List{acknowledgeHint(earlier.Alarms[0].Source, alarmedShares(earlier.Alarms))}, routineHints(card)...)
 		if len(cards) > 0 {
 			card.Title = "Another open warning: " + card.Title
 		}
@@ -161,17 +161,17 @@ func tracesOf(alarms []control.Alarm, withEvidence bool) *changeTraces {
 
 // withLocalAnswers returns the hints of the card of the latest incident. The daemon's hints can all be for the targets. A source
 // offers its own answers first, and the result of its answer about a routine leads to the targets.
-func withLocalAnswers(card causeCard, self string, hasEarlier bool) []string {
+func withLocalAnswers(card causeCard, self string, hasEarlier bool) hint.List {
 	if card.Alarms[0].Source != self {
 		return card.Hints
 	}
-	hints := seq.Filter(card.Hints, func(hint string) bool { return remedy.Of(hint).Label != remedy.Routine })
-	isAcknowledgement := func(hint string) bool { return remedy.Of(hint).Label == remedy.Acknowledge }
+	hints := seq.Filter(card.Hints, func(fix hint.Hint) bool { return remedy.Of(fix).Label != remedy.Routine })
+	isAcknowledgement := func(fix hint.Hint) bool { return remedy.Of(fix).Label == remedy.Acknowledge }
 	if slices.ContainsFunc(card.Alarms, func(a control.Alarm) bool { return a.Holder != self }) {
 		// The answer for one local replica would leave the card, because it does not accept the alarms of other appliances.
-		hints = slices.DeleteFunc(hints, func(hint string) bool { return strings.HasPrefix(hint, "sudo btrmesh replica acknowledge ") })
+		hints = slices.DeleteFunc(hints, func(h hint.Hint) bool { return h.Is(hint.ReplicaAcknowledge) && h.Appliance == "" })
 	}
-	if !slices.ContainsFunc(hints, func(hint string) bool { return isAcknowledgement(hint) && remedy.Of(hint).On == "" }) {
+	if !slices.ContainsFunc(hints, func(fix hint.Hint) bool { return isAcknowledgement(fix) && remedy.Of(fix).On == "" }) {
 		var only []string
 		if hasEarlier {
 			only = alarmedShares(card.Alarms)
@@ -186,23 +186,22 @@ func withLocalAnswers(card causeCard, self string, hasEarlier bool) []string {
 }
 
 // routineHints returns the commands that declare the largest changes of a card normal on this appliance.
-func routineHints(card causeCard) (hints []string) {
+func routineHints(card causeCard) (hints hint.List) {
 	if card.MassChange == nil || card.MassChange.HasEvidence {
 		return nil
 	}
 	for _, share := range card.MassChange.Worst {
 		encloses := func(other lostFiles) bool { return other.Share == share.PartOf }
 		if !slices.ContainsFunc(card.MassChange.Worst, encloses) { // the answer for a share covers its parts
-			hints = append(hints, acknowledgeHint(share.Source, []string{share.Share})+" --routine")
+			hints = append(hints, acknowledgeHint(share.Source, []string{share.Share}).Switch("--routine"))
 		}
 	}
 	return hints[:min(len(hints), maxRoutineButtons)]
 }
 
 // acknowledgeHint returns the command that ends the warnings about some shares of a source. No shares mean all.
-func acknowledgeHint(source string, shares []string) string {
-	command := strings.TrimSpace("sudo btrmesh acknowledge " + shell.Words(shares))
-	return command + shell.Command(" --from %s", source)
+func acknowledgeHint(source string, shares []string) hint.Hint {
+	return hint.Acknowledge.For(shares...).With("--from", source)
 }
 
 func alarmedShares(alarms []control.Alarm) (names []string) {
@@ -242,8 +241,8 @@ func (c causeCard) ChangesURL() string {
 }
 
 // OtherHints omits the hints that ChangesURL and the links of the shares replace.
-func (c causeCard) OtherHints() []string {
-	return seq.Filter(c.Hints, func(hint string) bool { return c.ChangesURL() == "" || remedy.Of(hint).Label != remedy.Changes })
+func (c causeCard) OtherHints() hint.List {
+	return seq.Filter(c.Hints, func(fix hint.Hint) bool { return c.ChangesURL() == "" || remedy.Of(fix).Label != remedy.Changes })
 }
 
 // Labelled gives a remedy the label that suits the card.

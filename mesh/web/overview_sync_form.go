@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
 )
@@ -38,7 +39,7 @@ func (s *Server) syncShares(r *http.Request) (*form.Form, error) {
 		if last.Error != nil {
 			return form.Outcome{}, last.Error
 		}
-		result := form.Outcome{Notice: "Everything was copied", Hints: slices.Concat(last.Warnings, last.Next), IsWarning: len(last.Warnings) > 0}
+		result := form.Outcome{Notice: "Everything was copied", Hints: slices.Concat(hint.Texts(last.Warnings...), last.Next), IsWarning: len(last.Warnings) > 0}
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
 		if len(last.Disabled) > len(last.Returned) || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/machine/container"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -30,7 +30,8 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"shareURL": shareURL, "taskURL": taskURL,
 		"runURL": runURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
 		"placeURL": placeURL, "vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
-		"remedies": roots.remedies, "onHost": container.Hints, "pair": pair, "icon": icon, "mark": mark, "toneOf": toneOf,
+		"remedies": roots.remedies, "loginCommand": hint.WebURL.String, "setupCommand": hint.WebSetup.String,
+		"pair": pair, "icon": icon, "mark": mark, "toneOf": toneOf,
 		"silence": say.Silence,
 		"plain":   plain, "capital": say.Capital, "join": strings.Join,
 		"headline":   headline,

@@ -5,8 +5,8 @@ import (
 	"context"
 	"net/http"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/web/form"
@@ -75,7 +75,7 @@ func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*f
 			result := form.Done("Paired with %s.", joined.Inviter)
 			result.Next = next(joined)
 			if result.Next == "" && joined.MayWriteInto != "" && r.URL.Path != setupPath { // the set-up has its own offer
-				result.Hints = []string{shell.Command("to copy your shares there: sudo btrmesh protect --to %s", joined.Inviter)}
+				result.Hints = hint.List{hint.Protect.With("--to", joined.Inviter).Intro("to copy your shares there")}
 			}
 			return result, err
 		},

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -62,7 +63,7 @@ func (s *Server) placeOf(r *http.Request) (storagePlace, control.Status, error) 
 	i := slices.IndexFunc(all, func(p storagePlace) bool { return p.Address() == address })
 	if i < 0 {
 		return storagePlace{}, st, problem.Errorf(problem.CodePoolNotFound, "there is no place called %s.", shell.Plain(address)).
-			Hint("btrmesh pool list")
+			Hint(hint.PoolList)
 	}
 	return all[i], st, nil
 }

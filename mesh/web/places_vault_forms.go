@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
@@ -290,7 +291,7 @@ func (s *Server) recoverFromVault(r *http.Request) (*form.Form, error) {
 		}
 		result := vaultAdded(change)
 		result.Next = link(vaultURL(change.Vault.Name), "do", "recover")
-		result.Hints = step.Hints(step.Recover())
+		result.Hints = hint.List{step.Recover()}
 		if !change.LastWrittenAt.IsZero() {
 			result.Details = append(result.Details, "Its newest restore point is from "+s.locale().When(change.LastWrittenAt)+".")
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
@@ -97,7 +98,7 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 		f.Fields = slices.Insert(f.Fields, 0, &form.Field{
 			Name: "current-password", Label: "Current password", Kind: form.SecretField, Login: &form.LoginInput{Autocomplete: "current-password"},
 			Read: form.Into(&current, form.Verbatim),
-			Help: "If you forgot it, root can set a new one with: btrmesh web password", Codes: []string{problem.CodeNeedsRoot},
+			Help: hint.WebPassword.Intro("If you forgot it, root can set a new one with").String(), Codes: []string{problem.CodeNeedsRoot},
 		})
 	}
 	f.Submit = func(ctx context.Context) (form.Outcome, error) {
@@ -188,9 +189,9 @@ func (s *Server) listenWarnings(req control.SetWebListen, now shownAccess) ([]st
 	if err := s.checkListen(address); err != nil {
 		return nil, err
 	}
-	undo := "If you are locked out, run this in a terminal on the appliance: sudo btrmesh web listen " + now.Listen
+	undo := hint.WebListen.For(now.Listen).Intro("If you are locked out, run this in a terminal on the appliance").String()
 	if now.OnlyNearby {
-		undo = "If you are locked out, run this in a terminal on the appliance: sudo btrmesh web setup"
+		undo = hint.WebSetup.Intro("If you are locked out, run this in a terminal on the appliance").String()
 	}
 	host, _, _ := net.SplitHostPort(address) // checkListen has accepted it
 	switch {

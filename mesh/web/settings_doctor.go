@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 )
@@ -46,7 +47,7 @@ var checkTitles = map[string]string{
 // finding holds the results of a check that are equally bad.
 type finding struct {
 	Texts []string
-	Fixes []string
+	Fixes hint.List
 	Title string
 	Tone  tone
 	Word  string
@@ -80,7 +81,7 @@ func (d shownDoctor) withTones(tones ...tone) (list []finding) {
 				list = append(list, f)
 			}
 			list[i].Texts = append(list[i].Texts, c.Text)
-			list[i].Fixes = append(list[i].Fixes, seq.Filter(c.Fixes, func(fix string) bool { return !slices.Contains(list[i].Fixes, fix) })...)
+			list[i].Fixes = append(list[i].Fixes, c.Fixes...).Unique()
 		}
 	}
 	return list

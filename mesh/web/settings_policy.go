@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -37,7 +38,7 @@ type shownPolicyPage struct {
 // shortage is one reason for which shares have too few copies.
 type shortage struct {
 	Reason, Shares string
-	Hints          []string
+	Hints          hint.List
 }
 
 // ownSettings is a copy whose settings do not all come from its policy.
@@ -111,10 +112,11 @@ func shortagesOf(p control.Policy) (list []shortage) {
 		byReason[share.Shortage] = append(byReason[share.Shortage], share)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-		var names, hints []string
+		var names []string
+		var hints hint.List
 		for _, share := range byReason[reason] {
 			names = append(names, share.Share)
-			if share.Hint != "" && len(hints) < maxNamed && !slices.Contains(hints, share.Hint) {
+			if !share.Hint.IsZero() && len(hints) < maxNamed && !hints.Has(share.Hint) {
 				hints = append(hints, share.Hint)
 			}
 		}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -38,7 +38,7 @@ func (s *Server) convertFolder(*http.Request) (*form.Form, error) {
 				var out form.Outcome
 				out.Notice, out.Files = say.Converted(c)
 				if !c.HasTask && !c.Unchanged {
-					out.Hints = []string{shell.Command("sudo btrmesh protect %s", c.Share)}
+					out.Hints = hint.List{hint.Protect.For(c.Share)}
 				}
 				return out, nil
 			})

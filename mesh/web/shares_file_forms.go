@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -239,7 +240,7 @@ func (l locale) restoredFiles(r fileapi.FileRestore) form.Outcome {
 		result.Details = append(result.Details, undoOverwrite)
 	}
 	if r.CanRollBack {
-		result.Hints = []string{say.RemoveLeft(r)}
+		result.Hints = hint.List{say.RemoveLeft(r)}
 	}
 	return result
 }

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
 	"btrmesh/mesh/web/form"
@@ -34,8 +34,8 @@ func acknowledgementOf(r *http.Request) control.Acknowledge {
 }
 
 // acknowledgeOn returns the hint that ends the warnings of a target about some local shares. No shares mean all.
-func (s *Server) acknowledgeOn(holder string, shares []string) string {
-	return shell.Command("on %s: ", holder) + acknowledgeHint(s.API.Name(), shares)
+func (s *Server) acknowledgeOn(holder string, shares []string) hint.Hint {
+	return acknowledgeHint(s.API.Name(), shares).On(holder)
 }
 
 func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
@@ -54,7 +54,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
 			result := form.Done("Ended the warning about %s.", s.plain(someNames(sharecount.WithoutParts(ended.Shares, ended.Parts))))
 			result.Details = remainingWarnings(ended)
-			result.Hints = ended.Undecided
+			result.Hints = hint.Texts(ended.Undecided...)
 			if len(req.Shares) > 0 { // the overview offers only to end all warnings there
 				for _, holder := range ended.Elsewhere {
 					result.Hints = append(result.Hints, s.acknowledgeOn(holder, req.Shares))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -226,9 +227,9 @@ func (p movePlan) undo() string {
 
 // outcome describes the result, apart from its notice.
 func (p movePlan) outcome() form.Outcome {
-	result := form.Outcome{Hints: slices.Concat(p.cautions(), p.Next)}
+	result := form.Outcome{Hints: slices.Concat(hint.Texts(p.cautions()...), p.Next)}
 	if p.Kind == control.KindHandover { // the overview has the next steps, and drops them once the other appliance has acted
-		result = form.Outcome{Hints: p.cautions(), Next: "/"}
+		result = form.Outcome{Hints: hint.Texts(p.cautions()...), Next: "/"}
 	}
 	for _, c := range p.Shares {
 		result.Details = append(result.Details, p.result(c))

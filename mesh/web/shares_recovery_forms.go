@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"btrmesh/files/ondisk"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -48,7 +49,7 @@ func (s *Server) replaceAppliance(r *http.Request) (*form.Form, error) {
 			lost := s.locale().Appliance(made.Appliance)
 			if len(made.Tasks) > 0 {
 				result := form.Done("Replaced %s. Next, let %s accept the copies.", lost, made.Successor)
-				result.Hints = []string{step.RecoverFrom(made.Sender).On(made.Successor).String()}
+				result.Hints = hint.List{step.RecoverFrom(made.Sender).On(made.Successor)}
 				return result, err
 			}
 			return form.Done("Replaced %s. Next, choose Recover on the Places page of %s.", lost, made.Successor), err
@@ -238,7 +239,7 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 	case len(p.Gaps) > 0:
 		e := problem.Errorf(problem.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
 		for _, gap := range p.Gaps {
-			if gap.Hint != "" {
+			if !gap.Hint.IsZero() {
 				e = e.Hint(gap.Hint)
 			}
 		}
@@ -308,7 +309,7 @@ func (s *Server) runRecoveryTest(ctx context.Context, j *job, req control.Recove
 	err := s.API.TestRecovery(ctx, req, func(test control.RecoveryTest) error {
 		for _, place := range test.Places {
 			result.Details = slices.Concat(result.Details, []string{s.style().TestedPlace(place)}, place.Failures)
-			result.Hints = append(result.Hints, place.Warnings...)
+			result.Hints = append(result.Hints, hint.Texts(place.Warnings...)...)
 		}
 		return j.follow(test.Operation)
 	})

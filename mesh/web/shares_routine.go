@@ -47,8 +47,8 @@ func (s *Server) declareRoutine(r *http.Request) (*form.Form, error) {
 			result := form.Done("%s now treats such changes in %s as normal.", s.API.Name(), which)
 			for _, routine := range made.Routines {
 				result.Files = append(result.Files, say.Routine(routine))
-				for _, hint := range routine.Next {
-					result.Hints = append(result.Hints, "each target decides for itself, "+hint)
+				for _, fix := range routine.Next {
+					result.Hints = append(result.Hints, fix.Intro("each target decides for itself,"))
 				}
 			}
 			return result, err

@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"btrmesh/internal/problem"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/remedy"
 	"btrmesh/state/task"
 )
 
@@ -138,19 +138,11 @@ func (s *Server) revisionOf(family []subject) string {
 	return revision.String()
 }
 
-// moveForms has the button and the form of each step that moves a share, and the field that names the other appliance.
-var moveForms = map[step.Action]struct{ label, form, otherEnd string }{
-	step.Handover:      {"Hand over", "handover-shares", "to"},
-	step.FinalHandover: {"Leave for good", "leave-shares", "to"},
-	step.Failover:      {"Fail over", "failover", "from"},
-	step.FailoverUndo:  {"Undo failover", "undo-failover", "from"},
-	step.Failback:      {"Fail back", "failback", "from"},
-}
-
 func movesOf(of subject) (moves []shareMove) {
-	for _, s := range of.Moves {
-		to := moveForms[s.Action]
-		moves = append(moves, shareMove{to.label, of.URL("do", to.form, to.otherEnd, s.Argument, "shares", strings.Join(s.Operands, "\n"))})
+	for _, move := range of.Moves {
+		r := remedy.Of(move)
+		_, query, _ := strings.Cut(r.Path, "?")
+		moves = append(moves, shareMove{strings.TrimSuffix(r.Label, "…"), shareURL(of.Address) + "?" + query})
 	}
 	return moves
 }

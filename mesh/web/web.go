@@ -20,6 +20,7 @@ import (
 
 	"btrmesh/files/preview"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
@@ -243,7 +244,7 @@ func (s *Server) checkListen(address string) error {
 	}
 	if s.Settings.Listen != "" {
 		return problem.Usage("the configuration file sets web.listen to %s.", s.Settings.Listen).
-			Hint("after changing it: sudo systemctl restart btrmesh")
+			Hint(hint.RestartDaemon.Intro("after changing it"))
 	}
 	if _, _, err := net.SplitHostPort(address); address != off && err != nil {
 		return fail.BadAddress(address)

@@ -28,10 +28,10 @@ func TestGateway_UnreachableMemberIsNamedUntilTheHintIsFollowed(t *testing.T) {
 
 		const remedy = "on nas-c: sudo btrmesh gateway on"
 		_, err := a.Ping(a.Ctx(), control.ApplianceRequest{Appliance: b.Name})
-		if err == nil || !slices.Contains(problem.AsError(err).Hints, remedy) {
+		if err == nil || !slices.Contains(problem.AsError(err).Hints.Strings(), remedy) {
 			t.Errorf("ping failed with %v, want the hint %q", err, remedy)
 		}
-		if found := a.ConditionsOf("appliance.unreachable"); len(found) != 1 || found[0].Hints[0] != remedy {
+		if found := a.ConditionsOf("appliance.unreachable"); len(found) != 1 || found[0].Hints[0].String() != remedy {
 			t.Errorf("the warnings are %+v, want one with the hint %q", found, remedy)
 		}
 		a.SetTrust(b, true)

@@ -39,7 +39,7 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 
 		loseKey(a)
 		_, err := b.Ping(b.Ctx(), control.ApplianceRequest{Appliance: a.Name})
-		if !strings.Contains(strings.Join(problem.AsError(err).Hints, " "), "appliance remove nas-a --lost") {
+		if !strings.Contains(strings.Join(problem.AsError(err).Hints.Strings(), " "), "appliance remove nas-a --lost") {
 			t.Errorf("another key at the address: %v", err)
 		}
 		if _, err := b.RemoveAppliance(b.Ctx(), control.RemoveAppliance{Appliance: a.Name, Lost: true}); err != nil {
@@ -48,7 +48,7 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 		lost, err := b.ShowAppliance(b.Ctx(), control.ApplianceRequest{Appliance: a.Name})
 		want := "sudo btrmesh task add photos --to nas-b --pool tank --every 1h"
 		if err != nil ||
-			len(lost.AddTasks) != 1 || !strings.HasPrefix(lost.AddTasks[0], want) {
+			len(lost.AddTasks) != 1 || !strings.HasPrefix(lost.AddTasks[0].String(), want) {
 			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)
 		}
 		if _, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"}); err != nil {

@@ -93,7 +93,7 @@ func TestStatus_FailsBackOnlyTheSharesOfItsWarning(t *testing.T) {
 		time.Sleep(3 * time.Second) // before its next run
 		causes := a.Overview().Causes
 		if !slices.ContainsFunc(causes, func(cause control.Cause) bool {
-			return slices.Equal(cause.Shares, []string{"docs", "music"}) && cause.Hints[0] == "on nas-b: sudo btrmesh handover docs music --to nas-a"
+			return slices.Equal(cause.Shares, []string{"docs", "music"}) && cause.Hints[0].String() == "on nas-b: sudo btrmesh handover docs music --to nas-a"
 		}) {
 			a.T.Errorf("no cause fails back docs and music: %+v", causes)
 		}
@@ -117,7 +117,7 @@ func TestSync_OnANewDiskLeadsToTheRecovery(t *testing.T) {
 func TestPromote_GivesTheSameHintAsStatus(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, _, b *meshtest.Member) {
 		const want = "sudo btrmesh failover photos --from nas-a"
-		if got := b.Promote("photos@nas-a").CopyHint; got != want {
+		if got := b.Promote("photos@nas-a").CopyHint; got.String() != want {
 			b.T.Errorf("the promotion advises %q, want %q", got, want)
 		}
 		b.WantMention(want)
@@ -144,7 +144,7 @@ func TestFailback_TellsNamesakesApart(t *testing.T) {
 				const hint = "on nas-b: sudo btrmesh handover tank:photos --to nas-a"
 				a.WantMention(hint)
 				meshtest.WantError(a.T, tryFailback(a, b, name).Error, problem.CodeNotHandedOver, hint)
-				if next := handOver(b, a, "tank:photos").Next; !slices.Contains(next, "next, on nas-a: sudo btrmesh failback tank:photos --from nas-b") {
+				if next := handOver(b, a, "tank:photos").Next; !slices.Contains(next.Strings(), "next, on nas-a: sudo btrmesh failback tank:photos --from nas-b") {
 					a.T.Errorf("the handover advises %q", next)
 				}
 				if back := a.Succeeds(tryFailback(a, b, name)); len(back.Shares) != 1 {

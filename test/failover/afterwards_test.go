@@ -112,7 +112,7 @@ func TestTakeBack_NeedsNoGrant(t *testing.T) {
 func TestHandover_HintUndoesAllShares(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		const want = "to undo it: sudo btrmesh task takeback docs-nas-b && sudo btrmesh task takeback photos-nas-b"
-		if next := handOver(a, b, "docs", "photos").Next; !slices.Contains(next, want) {
+		if next := handOver(a, b, "docs", "photos").Next; !slices.Contains(next.Strings(), want) {
 			a.T.Errorf("the handover advises %q, want %q", next, want)
 		}
 	})

@@ -124,7 +124,7 @@ func TestHandover_IsShownOnBothSidesUntilThePromotion(t *testing.T) {
 			a: "on nas-b: sudo btrmesh failover photos --from nas-a",
 			b: "sudo btrmesh failover photos --from nas-a",
 		} {
-			if notes := m.ConditionsOf("share.handed_over"); len(notes) != 1 || notes[0].Hints[0] != hint {
+			if notes := m.ConditionsOf("share.handed_over"); len(notes) != 1 || notes[0].Hints[0].String() != hint {
 				f.T.Errorf("%s shows %+v, want one note with the hint %q", m.Name, notes, hint)
 			}
 		}

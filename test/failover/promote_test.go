@@ -229,8 +229,8 @@ func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 		a.Halt()
 		time.Sleep(2 * time.Minute)
 		lost, err := b.ShowAppliance(b.Ctx(), control.ApplianceRequest{Appliance: "nas-a"})
-		if err != nil || len(lost.AddTasks) != 2 || !strings.Contains(lost.AddTasks[0], " photos.old ") ||
-			!strings.Contains(lost.AddTasks[1], " photos ") {
+		if err != nil || len(lost.AddTasks) != 2 || !strings.Contains(lost.AddTasks[0].String(), " photos.old ") ||
+			!strings.Contains(lost.AddTasks[1].String(), " photos ") {
 			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)
 		}
 		a.Start()

@@ -17,7 +17,7 @@ func wantCauseHints(m *meshtest.Member, code string, want ...string) {
 	if i < 0 {
 		m.T.Fatalf("%s does not show %s: %+v", m.Name, code, causes)
 	}
-	if got := causes[i].Hints; len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
+	if got := causes[i].Hints; len(got) < len(want) || !slices.Equal(got[:len(want)].Strings(), want) {
 		m.T.Errorf("%s has the hints %q for %s, want %q first", m.Name, got, code, want)
 	}
 }
@@ -89,7 +89,7 @@ func TestStatus_NamesAShareAsItIsCalledOnItsStandIn(t *testing.T) {
 		wantCauseHints(a, "share.taken_over", "to fail back, first "+handover, "then: "+failback,
 			"or, to keep using the shares here, on nas-b: sudo btrmesh failover docs-2 --from nas-a --undo",
 			"or, to leave them there: sudo btrmesh handover docs --to nas-b --for-good")
-		if refusal := a.Last("docs-nas-b").Error; refusal == nil || !slices.Contains(refusal.Hints, handover) {
+		if refusal := a.Last("docs-nas-b").Error; refusal == nil || !slices.Contains(refusal.Hints.Strings(), handover) {
 			a.T.Errorf("the last run ended with %+v, want the hint %q", refusal, handover)
 		}
 

@@ -18,7 +18,7 @@ func giveUpUnsentWork(m *meshtest.Member) {
 		m.T.Fatalf("%s reports %+v", m.Name, notes)
 	}
 	var req control.UnpinSnapshot
-	_, err := fmt.Sscanf(notes[0].Hints[1], "sudo btrmesh snapshot unpin %s %s", &req.Share, &req.Snapshot)
+	_, err := fmt.Sscanf(notes[0].Hints[1].String(), "sudo btrmesh snapshot unpin %s %s", &req.Share, &req.Snapshot)
 	m.Check(err)
 	_, err = m.UnpinSnapshot(m.Ctx(), req)
 	m.Check(err)
@@ -67,7 +67,7 @@ func TestUndoOfFailback_HintsOnlyASnapshotThatExists(t *testing.T) {
 		_, err := a.DeleteSnapshots(a.Ctx(), control.DeleteSnapshots{Share: "docs", Snapshot: saved})
 		a.Check(err)
 		refusal := a.TryRollback(undo).Error
-		if refusal == nil || !slices.Equal(refusal.Hints, []string{"btrmesh snapshot list docs"}) {
+		if refusal == nil || !slices.Equal(refusal.Hints.Strings(), []string{"btrmesh snapshot list docs"}) {
 			a.T.Errorf("the undo ended with %+v", refusal)
 		}
 	})

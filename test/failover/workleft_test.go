@@ -37,7 +37,7 @@ func TestUndoFailover_NamesTheWorkUntilTheOwnerDecides(t *testing.T) {
 			if len(notes) != 1 || notes[0].Subject != "nas-b:tank:photos" || notes[0].Level != control.Note {
 				t.Fatalf("%s has the notices %+v, want one for photos", m.Name, notes)
 			}
-			if !slices.ContainsFunc(notes[0].Hints, func(hint string) bool { return strings.HasPrefix(hint, tidy) }) {
+			if !slices.ContainsFunc(notes[0].Hints.Strings(), func(hint string) bool { return strings.HasPrefix(hint, tidy) }) {
 				t.Errorf("%s gives the hints %q", m.Name, notes[0].Hints)
 			}
 		}

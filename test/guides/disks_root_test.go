@@ -235,7 +235,7 @@ func TestGuide_ReplaceARAIDDisk(t *testing.T) {
 	l.Nodes[0].Mount = pool
 	r := lab.ReaderOf(l)
 	r.Substitute("/tank", pool)
-	if hints := r.A.AwaitWarning("pool.device_missing").Hints; !strings.Contains(hints[len(hints)-1], "-dconvert=raid1,soft -mconvert=raid1,soft") {
+	if hints := r.A.AwaitWarning("pool.device_missing").Hints; !strings.Contains(hints[len(hints)-1].String(), "-dconvert=raid1,soft -mconvert=raid1,soft") {
 		t.Errorf("the hints lack the balance: %q", hints)
 	}
 	file, err := os.Create(filepath.Join(pool, "written on one disk"))

@@ -103,7 +103,7 @@ func wantSlowAttackUndone(t *testing.T, a *meshtest.Member) {
 		t.Errorf("during the alarm, the share is %s", state)
 	}
 	rollBacks := []control.Rollback{{Shares: []string{"homes"}, BeforeAlarm: true}}
-	for _, hint := range cause.Hints {
+	for _, hint := range cause.Hints.Strings() {
 		if _, options, isOfFolder := strings.Cut(hint, "rollback tank:homes/pc --to "); isOfFolder {
 			rollBacks = []control.Rollback{{Shares: []string{"homes/pc"}, To: strings.Fields(options)[0]}, rollBacks[0]}
 		}
@@ -167,7 +167,7 @@ func TestHints_OfferNoRollbackForAChoreBeforeAnAttack(t *testing.T) {
 			t.Fatalf("the warnings are %+v, want one for the chore and one for the attack", warnings)
 		}
 		for _, w := range warnings {
-			offersRollback := strings.Contains(strings.Join(w.Hints, "\n"), " rollback ")
+			offersRollback := strings.Contains(strings.Join(w.Hints.Strings(), "\n"), " rollback ")
 			if offersRollback != strings.Contains(w.Text, ransomware) {
 				t.Errorf("%q has the hints %q", w.Text, w.Hints)
 			}

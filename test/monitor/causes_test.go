@@ -274,7 +274,7 @@ func TestAlertChannels_AreManagedWithoutShowingSecrets(t *testing.T) {
 		checks, err := a.Doctor(a.Ctx(), control.DoctorRequest{Only: "alerts"})
 		a.Check(err)
 		if !hasCause(a, "alert.no_channel") || a.Overview().Exit() != problem.ExitOK ||
-			len(checks) != 1 || checks[0].Result != control.CheckOK || checks[0].Fixes[0] != "sudo btrmesh alert add ntfy" {
+			len(checks) != 1 || checks[0].Result != control.CheckOK || checks[0].Fixes[0].String() != "sudo btrmesh alert add ntfy" {
 			m.T.Errorf("without a channel: %+v, %+v", a.Overview().Causes, checks)
 		}
 

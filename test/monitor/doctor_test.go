@@ -9,6 +9,7 @@ import (
 
 	"github.com/quic-go/quic-go/testutils/simnet"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -81,7 +82,7 @@ func TestDoctor_ChecksPeer(t *testing.T) {
 			{
 				Appliance: "nas-b", Name: "service", Result: control.CheckWarn,
 				Text:  "the replication service is off on nas-b.",
-				Fixes: []string{"on nas-b: sudo btrmesh doctor --only service"},
+				Fixes: hint.Texts("on nas-b: sudo btrmesh doctor --only service"),
 			},
 			{Appliance: "nas-b", Name: "reach", Result: control.CheckOK},
 		}

@@ -106,15 +106,15 @@ func TestEvidence_FindsAnAttackOnOneFolderOfALargeShare(t *testing.T) {
 			}
 		}
 		hints := massChangeOn(a).Hints
-		folder := slices.IndexFunc(hints, func(hint string) bool { return strings.Contains(hint, "rollback tank:homes/pc --to ") })
-		if folder < 0 || !strings.Contains(hints[folder+1], "rollback tank:homes --before-alarm") {
+		folder := slices.IndexFunc(hints.Strings(), func(hint string) bool { return strings.Contains(hint, "rollback tank:homes/pc --to ") })
+		if folder < 0 || !strings.Contains(hints[folder+1].String(), "rollback tank:homes --before-alarm") {
 			t.Fatalf("the hints are %q, want the rollback of the folder and then that of the share", hints)
 		}
 		a.RollBack("homes/pc", massChangeOn(a).Alarms[0].Snapshot)
 		a.WantFile("homes", "pc/letter-7.txt", letters("pc", 7, 8, "first")["pc/letter-7.txt"])
 		save(a, "homes", letters("laptop", 0, 3, "second"))
 		time.Sleep(time.Minute)
-		if cause := massChangeOn(a); !strings.Contains(cause.Text, "rolled back") || strings.Contains(cause.Hints[0], "rollback") {
+		if cause := massChangeOn(a); !strings.Contains(cause.Text, "rolled back") || strings.Contains(cause.Hints[0].String(), "rollback") {
 			t.Errorf("after the rollback of the folder, the cause is %q with the hints %q", cause.Text, cause.Hints)
 		}
 		acknowledge(b, "homes@nas-a")
@@ -167,7 +167,7 @@ func TestEvidence_AChoreGetsNeutralWords(t *testing.T) {
 		for _, m := range []*meshtest.Member{a, b} {
 			cause := massChangeOn(m)
 			wantWords(t, cause.Text, "12 of 30 files", "They can be restored", "were in scans/inbox")
-			wantWords(t, cause.Hints[0], "snapshot diff")
+			wantWords(t, cause.Hints[0].String(), "snapshot diff")
 			if shown := statusAs(m, control.Change); strings.Contains(shown, "ransomware") {
 				t.Errorf("%s accuses without evidence: %s", m.Name, shown)
 			}
@@ -188,7 +188,7 @@ func TestEvidence_AnAttackOverManyRunsIsOneAlarmThatGrows(t *testing.T) {
 			wantAlarms(m, 1)
 			cause := massChangeOn(m)
 			wantWords(t, cause.Text, ransomware, "85 of 600 files")
-			if strings.Contains(strings.Join(cause.Hints, "\n"), "homes/pc") {
+			if strings.Contains(strings.Join(cause.Hints.Strings(), "\n"), "homes/pc") {
 				t.Errorf("the hints %q offer one of two damaged folders", cause.Hints)
 			}
 		}
@@ -286,7 +286,7 @@ func TestIncident_AnOldAlarmIsLeftOutOfTheHints(t *testing.T) {
 				for _, m := range []*meshtest.Member{a, b} {
 					cause := massChangeOn(m)
 					wantWords(t, cause.Text, ransomware, "A separate warning about scans is still open.")
-					hints := strings.Join(cause.Hints, "\n")
+					hints := strings.Join(cause.Hints.Strings(), "\n")
 					wantWords(t, hints, "rollback tank:homes --before-alarm")
 					if strings.Contains(hints, "scans") || strings.Contains(hints, "acknowledge --from") {
 						t.Errorf("the hints of %s concern scans: %s", m.Name, hints)

@@ -218,12 +218,12 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 			"on nas-b: sudo btrmesh acknowledge --from nas-a",
 			"sudo btrmesh acknowledge photos --from nas-a --routine  # if this is normal for it",
 		}
-		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints) {
+		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints.Strings(), wantHints) {
 			a.T.Errorf("the hints are %q, want %q", hints, wantHints)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		time.Sleep(time.Minute)
-		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints[2:3]) {
+		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints.Strings(), wantHints[2:3]) {
 			a.T.Errorf("the hints after the rollback are %q, want %q", hints, wantHints[2:3])
 		}
 
@@ -280,7 +280,7 @@ func TestAcknowledge_OneHintEndsTheAlarmsAtTheEndOfARelay(t *testing.T) {
 			if i < 0 {
 				t.Fatalf("the causes are %+v, want the mass change", causes)
 			}
-			return causes[i].Hints
+			return causes[i].Hints.Strings()
 		}
 		for _, share := range shares {
 			got := slices.DeleteFunc(hints(), func(hint string) bool { return strings.Contains(hint, "--routine") })
@@ -413,7 +413,7 @@ func TestAcknowledge_IsNotTheFirstHintWhileAShareAwaitsItsRollback(t *testing.T)
 
 		causes := b.Overview().Causes
 		i := slices.IndexFunc(causes, func(c control.Cause) bool { return c.Code == "guard.mass_change" })
-		if i < 0 || !strings.Contains(causes[i].Hints[0], "diff photos") || !strings.Contains(causes[i].Hints[1], "rollback tank:photos ") {
+		if i < 0 || !strings.Contains(causes[i].Hints[0].String(), "diff photos") || !strings.Contains(causes[i].Hints[1].String(), "rollback tank:photos ") {
 			t.Fatalf("the causes are %+v, want a mass change whose first hints show and roll back photos", causes)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))

@@ -79,7 +79,7 @@ func TestHints_OfferToKeepARemovedTargetFirst(t *testing.T) {
 		time.Sleep(time.Minute)
 		_, err := a.RunTask(a.Ctx(), control.RunTask{Task: task})
 		meshtest.WantCode(t, err, problem.CodePeerRemoved)
-		if hints := problem.AsError(err).Hints; !strings.HasSuffix(hints[0], "sudo btrmesh appliance keep nas-b") {
+		if hints := problem.AsError(err).Hints; !strings.HasSuffix(hints[0].String(), "sudo btrmesh appliance keep nas-b") {
 			t.Errorf("hints are %q", hints)
 		}
 	})
@@ -111,7 +111,7 @@ func TestHints_NameFromDiskForAnotherAppliancesReadOnlyDisk(t *testing.T) {
 		_, adoptErr := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 		_, restoreErr := a.RestoreReplica(a.Ctx(), control.RestoreReplica{Replica: "docs@nas-b", As: "docs"})
 		for _, err := range []error{adoptErr, restoreErr} {
-			if err == nil || !slices.Contains(problem.AsError(err).Hints, list) {
+			if err == nil || !slices.Contains(problem.AsError(err).Hints.Strings(), list) {
 				t.Errorf("error %+v lacks the hint %q", err, list)
 			}
 		}
@@ -192,7 +192,7 @@ func TestCreateSnapshot_SaysHowToPinItOnEachTarget(t *testing.T) {
 		a.Check(err)
 		name := created.Snapshots[0]
 		want := []string{"on nas-b: sudo btrmesh snapshot pin docs@nas-a " + name + " --note 'for tax'"}
-		if !slices.Equal(created.Hints, want) {
+		if !slices.Equal(created.Hints.Strings(), want) {
 			t.Errorf("hints are %q, want %q", created.Hints, want)
 		}
 		time.Sleep(time.Minute)
@@ -215,7 +215,7 @@ func TestHints_LeadFromARefusedRunToFailback(t *testing.T) {
 			"on nas-b: sudo btrmesh handover docs --to nas-a", "on nas-a: sudo btrmesh failback docs --from nas-b",
 			"or, if it was only a test, on nas-b: sudo btrmesh failover docs --from nas-a --undo",
 		}
-		if len(runs) == 0 || !slices.Equal(runs[0].Error.Hints, want) {
+		if len(runs) == 0 || !slices.Equal(runs[0].Error.Hints.Strings(), want) {
 			t.Errorf("the failed runs are %+v, want the hints %q", runs, want)
 		}
 	})

@@ -61,7 +61,7 @@ func TestMountInsideShare_WithholdsSafeUntilAccepted(t *testing.T) {
 		t.Errorf("the overview lacks the warning or its Dismiss button:\n%s", page)
 	}
 
-	paste(a, a.AwaitWarning("share.mount_inside").Hints[1])
+	paste(a, a.AwaitWarning("share.mount_inside").Hints[1].String())
 	a.Must("status", "--check")
 	lab.WantShares("safe", a, b)
 	wantMention(a, warning, "rollback", "photos", "--to", "latest", "--yes")
@@ -80,7 +80,7 @@ func TestMountInsideShare_EndsWhenItsShareIsProtected(t *testing.T) {
 	bind(t, a.Share("films"), share+"/films")
 	a.Must("protect", "photos")
 	a.Must("sync")
-	paste(a, a.AwaitWarning("share.mount_inside").Hints[0])
+	paste(a, a.AwaitWarning("share.mount_inside").Hints[0].String())
 	lab.WantShares("safe safe", a, b)
 }
 
@@ -194,7 +194,7 @@ func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 	if offersDeletion() {
 		t.Error("status offers to delete a mounted share")
 	}
-	paste(a, stale.Hints[0])
+	paste(a, stale.Hints[0].String())
 	a.InPool("cat photos-old/one; printf two > " + export + "/two")
 	a.WantInPool("photos/two", "two")
 	bind(t, share+"-old", filepath.Join(a.Dir, "photos-old"))
@@ -206,12 +206,12 @@ func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 	if offersDeletion() {
 		t.Error("status offers to delete the only copy of a file")
 	}
-	paste(a, changed.Hints[2])
+	paste(a, changed.Hints[2].String())
 	a.InPool("cat photos-old/one")
 	lab.WantShares("safe", a)
 	a.InPool("echo later > photos-old/three")
 	lab.WantShares("uncovered", a)
-	paste(a, changed.Hints[1])
+	paste(a, changed.Hints[1].String())
 	lab.WantShares("safe safe", a, b)
 	lab.WantSame(t, share+"-old", b.Newest("nas-a", "photos-old"))
 }
@@ -245,7 +245,7 @@ func TestFailover_ReportsTheMountOfAnEarlierOne(t *testing.T) {
 	a.Must("pool", "allow", "tank", "nas-b")
 	a.Must("handover", "--all", "--to", "nas-b", "--yes")
 	wantMention(b, "still shows a deleted subvolume", "failover", "--all", "--from", "nas-a", "--yes")
-	paste(b, b.AwaitWarning("share.deleted_mounted").Hints[0])
+	paste(b, b.AwaitWarning("share.deleted_mounted").Hints[0].String())
 	if got := lab.ReadText(t, export+"/one"); got != "one" {
 		t.Errorf("clients read %q", got)
 	}
@@ -261,7 +261,7 @@ func TestReplicaMountedForAShare_IsReported(t *testing.T) {
 	bind(t, b.Newest("nas-a", "photos"), export)
 	lab.WantShares("safe", b)
 	b.Share("data")
-	paste(b, b.AwaitWarning("share.replica_mounted").Hints[0])
+	paste(b, b.AwaitWarning("share.replica_mounted").Hints[0].String())
 	b.InPool("printf own > " + export + "/file")
 	b.WantInPool("data/file", "own")
 	b.Must("status", "--check")

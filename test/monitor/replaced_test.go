@@ -16,7 +16,7 @@ import (
 func wantCause(m *meshtest.Member, text string, hints ...string) {
 	m.T.Helper()
 	causes := slices.DeleteFunc(m.Overview().Causes, func(c control.Cause) bool { return strings.HasPrefix(c.Code, "alert") })
-	if len(causes) != 1 || !strings.Contains(causes[0].Text, text) || !slices.Equal(causes[0].Hints, hints) {
+	if len(causes) != 1 || !strings.Contains(causes[0].Text, text) || !slices.Equal(causes[0].Hints.Strings(), hints) {
 		m.T.Errorf("the causes on %s are:", m.Name)
 		for _, c := range causes {
 			m.T.Errorf("%s %q", c.Text, c.Hints)
@@ -59,7 +59,7 @@ func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
 		settle()
 		want := []string{swapPhotos + swapComment, "then: " + mergePhotos, keepNewPhotos}
 		wantCause(a, "replaced", want...)
-		if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, want) {
+		if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints.Strings(), want) {
 			a.T.Errorf("the hints of sync are %q, want those of status", hints)
 		}
 		wantCause(b, "replaced", "on nas-a: "+swapPhotos+swapComment, "then, on nas-a: "+mergePhotos, "on nas-a: "+keepNewPhotos)
@@ -140,7 +140,7 @@ func TestStatus_OffersToArchiveAShareDeletedWithItsSnapshots(t *testing.T) {
 				a.Restart()
 				settle()
 				wantCause(a, "local snapshots", hints...)
-				if got := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(got, hints) {
+				if got := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(got.Strings(), hints) {
 					a.T.Errorf("the hints of sync are %q, want those of status", got)
 				}
 				for _, name := range []string{"photos-nas-b", "photos-raw-nas-b"} {
@@ -181,7 +181,7 @@ func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
 				wantCause(a, "not been recovered", want...)
 				wantCause(b, "not been recovered", "on nas-a: sudo btrmesh recover", "on nas-a: "+restore,
 					"if it will not return, on nas-a: "+forget)
-				if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints, want) {
+				if hints := a.WantSyncFailure("photos").Error.Hints; !slices.Equal(hints.Strings(), want) {
 					a.T.Errorf("the hints of sync are %q, want those of status", hints)
 				}
 				a.MustRecover(control.RecoveryScope{})

@@ -113,7 +113,7 @@ func TestRoutine_CanBeSeenAndUndone(t *testing.T) {
 		}
 		for m, address := range map[*meshtest.Member]string{a: "tank:scans", b: "scans@nas-a"} {
 			declareRoutine(m, "scans")
-			if routine := routineOn(m, address); routine == nil || routine.Undo != "sudo btrmesh replica guard "+address+" default" {
+			if routine := routineOn(m, address); routine == nil || routine.Undo.String() != "sudo btrmesh replica guard "+address+" default" {
 				t.Errorf("%s shows the routine %+v", m.Name, routine)
 			}
 			undone, err := m.SetGuard(m.Ctx(), control.SetGuard{Replica: address, Guard: control.GuardDefault})

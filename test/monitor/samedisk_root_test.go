@@ -60,7 +60,7 @@ func TestSameDisk_CopyOnAnotherPartitionCountsOnlyOnceAccepted(t *testing.T) {
 			a.Must("sync")
 			warning := a.AwaitWarning("place.same_disk")
 			lab.WantShares("no_copy", a)
-			paste(a, warning.Hints[1])
+			paste(a, warning.Hints[1].String())
 			lab.WantShares("safe", a)
 			a.Must("status", "--check")
 		})
@@ -99,6 +99,6 @@ func TestSameDisk_ImageInThePoolDoesNotEndADrain(t *testing.T) {
 	if isMoved() {
 		t.Error("the copy on nas-b counts as replaced by one in the share's own pool")
 	}
-	paste(a, warning.Hints[1])
+	paste(a, warning.Hints[1].String())
 	a.Eventually(lab.Patience, "the accepted copy counts", isMoved)
 }

@@ -189,7 +189,7 @@ func TestHistory_UnknownReplicaListsAlternatives(t *testing.T) {
 		_, err := b.ReceiveHistory(b.Ctx(), control.HistoryRequest{Replica: "fotos@nas-a"})
 		meshtest.WantCode(f.T, err, problem.CodeReplicaNotFound)
 		e, ok := errors.AsType[*problem.Error](err)
-		if !ok || !slices.Contains(e.Hints, "btrmesh receive list") || !strings.Contains(e.Msg, "photos@nas-a") {
+		if !ok || !slices.Contains(e.Hints.Strings(), "btrmesh receive list") || !strings.Contains(e.Msg, "photos@nas-a") {
 			f.T.Errorf("error is %+v", e)
 		}
 	})

@@ -71,7 +71,7 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.Fake.Tamper(b.Committed(a, "photos")[0].Snapshot)
 		if o := b.Verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
-			o.Error.Code != problem.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0], "--full") {
+			o.Error.Code != problem.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0].String(), "--full") {
 			t.Errorf("newest snapshot modified: got %+v %v", o, o.Error)
 		}
 		a.Write("photos", map[string]string{"two": "changed"})

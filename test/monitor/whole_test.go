@@ -156,7 +156,7 @@ func TestWhole_HintForADeletedPartRenewsTheSnapshot(t *testing.T) {
 		a.Fake.HideShare("photos/raw")
 		time.Sleep(time.Minute)
 		warnings := a.ConditionsOf("share.incomplete")
-		if len(warnings) != 1 || warnings[0].Hints[0] != "sudo btrmesh task run "+outer {
+		if len(warnings) != 1 || warnings[0].Hints[0].String() != "sudo btrmesh task run "+outer {
 			a.T.Errorf("the warnings are %+v", warnings)
 		}
 	})

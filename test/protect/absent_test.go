@@ -24,10 +24,10 @@ func giveUp(m *meshtest.Member, code, command string) {
 	if len(warnings) == 0 {
 		m.T.Fatalf("%s has no warning %s, only %+v", m.Name, code, m.Overview().Warnings)
 	}
-	lists := [][]string{warnings[0].Hints}
+	lists := [][]string{warnings[0].Hints.Strings()}
 	for _, cause := range m.Overview().Causes {
 		if cause.Code == code {
-			lists = append(lists, cause.Hints)
+			lists = append(lists, cause.Hints.Strings())
 		}
 	}
 	on := m
@@ -77,7 +77,7 @@ func countSnapshots(m *meshtest.Member) int {
 
 func wantSyncHints(m *meshtest.Member, want ...string) {
 	m.T.Helper()
-	if hints := m.WantSyncFailure("").Error.Hints; !slices.EqualFunc(hints, want, strings.Contains) {
+	if hints := m.WantSyncFailure("").Error.Hints.Strings(); !slices.EqualFunc(hints, want, strings.Contains) {
 		m.T.Errorf("the hints of sync are %q, want %q", hints, want)
 	}
 }
@@ -146,7 +146,7 @@ func TestLastResort_OnlyVaultWarnsOfTheSharesWithoutACopy(t *testing.T) {
 		a.WantSynced()
 		a.Check(os.RemoveAll(v.Dir))
 		hints := a.WantSyncFailure("usb").Error.Hints
-		if !strings.HasSuffix(hints[len(hints)-1], "vault remove usb") {
+		if !strings.HasSuffix(hints[len(hints)-1].String(), "vault remove usb") {
 			t.Errorf("the hints of sync are %q", hints)
 		}
 		would, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb", Dry: control.Dry{DryRun: true}})
@@ -204,7 +204,7 @@ func TestLastResort_DiskThatMustStay(t *testing.T) {
 				f.Advance(30 * time.Minute)
 
 				hints := a.WantSyncFailure("usb1").Error.Hints
-				if !strings.HasSuffix(hints[len(hints)-1], "pool forget "+place) {
+				if !strings.HasSuffix(hints[len(hints)-1].String(), "pool forget "+place) {
 					t.Errorf("the hints of sync are %q", hints)
 				}
 				giveUp(a, a.Overview().Causes[0].Code, "pool forget "+place)
@@ -318,7 +318,7 @@ func TestLastResort_DiskWithNewerWork(t *testing.T) {
 		a.SwapDisk()
 		swap(r.Usb2, r.Usb1)
 		hints := a.TryRecover(control.RecoveryScope{Adopt: true}).Error.Hints
-		if !strings.HasSuffix(hints[len(hints)-1], "pool forget usb2") {
+		if !strings.HasSuffix(hints[len(hints)-1].String(), "pool forget usb2") {
 			t.Errorf("the hints of the recovery are %q", hints)
 		}
 		swap(r.Usb1, r.Usb2)

@@ -207,7 +207,7 @@ func wantUnsaved(t *testing.T, a *lab.Appliance, want bool) (hints []string) {
 	if strings.Contains(outputOf(a, "status", "--json"), "subvolume delete") {
 		t.Error("status offers to delete the only copy of a file")
 	}
-	return status.Value.Warnings[i].Hints
+	return status.Value.Warnings[i].Hints.Strings()
 }
 
 func pasteHint(a *lab.Appliance, hint string) {
@@ -290,10 +290,10 @@ func TestFolderNote_HintsOnlyAConversionThatWorks(t *testing.T) {
 	a.InPool(shellHelpers + "new images/vm; echo loose > images/disk.raw")
 	a.Must("protect")
 	note := a.AwaitWarning("pool.folders")
-	if !strings.Contains(note.Text, `contains the subvolume "vm"`) || strings.Contains(strings.Join(note.Hints, "\n"), "share convert") {
+	if !strings.Contains(note.Text, `contains the subvolume "vm"`) || strings.Contains(strings.Join(note.Hints.Strings(), "\n"), "share convert") {
 		t.Errorf("got %+v", note)
 	}
 	a.InPool("mkdir scans; echo page > scans/one")
-	pasteHint(a, a.AwaitWarning("pool.folders").Hints[0])
+	pasteHint(a, a.AwaitWarning("pool.folders").Hints[0].String())
 	a.InPool("btrfs subvolume show scans")
 }

@@ -24,7 +24,7 @@ func TestDisk_ReadOnlyWarnsOnceItBlocksACopy(t *testing.T) {
 				}
 				wantNotice(a, "pool.read_only", "remount,rw")
 				needCopy(a)
-				if cause := a.OnlyCause("pool.read_only", 2); cause.Hints[0] != "sudo mount -o remount,rw /fake/usb1" {
+				if cause := a.OnlyCause("pool.read_only", 2); cause.Hints[0].String() != "sudo mount -o remount,rw /fake/usb1" {
 					r.T.Errorf("the hints are %q", cause.Hints)
 				}
 				wantDisks(r, "blocked away")

@@ -135,16 +135,16 @@ func TestProtect_DiskCompletesAPolicyWithoutAPlace(t *testing.T) {
 func TestStatus_PointsToAnUnusedVault(t *testing.T) {
 	withLoneAppliance(t, func(a *meshtest.Member) {
 		const hint = "sudo btrmesh protect --to cloud --every 1h"
-		isUnused := func(c control.Condition) bool { return c.Code == "vault.unused" && c.Hints[0] == hint }
+		isUnused := func(c control.Condition) bool { return c.Code == "vault.unused" && c.Hints[0].String() == hint }
 		a.MustAddVault("cloud")
 		if st := a.Overview(); !slices.ContainsFunc(st.Warnings, isUnused) {
 			a.T.Errorf("the warnings are %+v", st.Warnings)
 		}
-		if _, err := a.Protect(a.Ctx(), toDisk("clod")); err == nil || problem.AsError(err).Hints[0] != hint {
+		if _, err := a.Protect(a.Ctx(), toDisk("clod")); err == nil || problem.AsError(err).Hints[0].String() != hint {
 			a.T.Errorf("a misspelt target gives %v", err)
 		}
 		short := protectToDisk(a, control.Protect{})
-		if got := short.Policy.Selected[0].Hint; got != hint+" --policy everything" {
+		if got := short.Policy.Selected[0].Hint; got.String() != hint+" --policy everything" {
 			a.T.Errorf("a policy without a place has the hint %q", got)
 		}
 		a.MustProtect(control.SetPolicy{Name: "everything", To: []string{"cloud"}})

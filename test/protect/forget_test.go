@@ -39,7 +39,7 @@ func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 		if len(done.Deleted) != 2 || len(would.Deleted) != 2 || len(done.Tasks) != 4 || len(done.Policies) != 2 {
 			t.Errorf("the dry run was %+v, and the result is %+v", would, done)
 		}
-		if next := done.Next; !slices.Equal(next, []string{"next, on nas-b: sudo btrmesh share forget photos@nas-a"}) {
+		if next := done.Next; !slices.Equal(next.Strings(), []string{"next, on nas-b: sudo btrmesh share forget photos@nas-a"}) {
 			t.Errorf("the next steps are %q", next)
 		}
 		forget(b, "photos@nas-a", false)

@@ -18,7 +18,7 @@ import (
 func wantNotice(m *meshtest.Member, code, hint string) {
 	m.T.Helper()
 	all := m.Overview().Warnings
-	if !slices.ContainsFunc(all, func(c control.Condition) bool { return c.Code == code && strings.Contains(c.Hints[0], hint) }) {
+	if !slices.ContainsFunc(all, func(c control.Condition) bool { return c.Code == code && strings.Contains(c.Hints[0].String(), hint) }) {
 		m.T.Errorf("status lacks %s with %q: %+v", code, hint, all)
 	}
 }

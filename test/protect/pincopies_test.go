@@ -70,7 +70,7 @@ func TestPin_NamesUnpinnedCopiesAndLeavesTheirOwnPins(t *testing.T) {
 		if len(change.Hints) != 1 {
 			r.A.T.Fatalf("the hints are %q", change.Hints)
 		}
-		words := strings.Fields(change.Hints[0])
+		words := strings.Fields(change.Hints[0].String())
 		pinLatest(r.Holder, control.PinSnapshot{Share: words[len(words)-2]})
 		pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true})
 		if change := unpinLatest(r.A); len(change.Hints) != 1 {

@@ -210,7 +210,7 @@ func TestForgetPool_EndsTheWaitForAVisitingDisk(t *testing.T) {
 		time.Sleep(time.Minute)
 		forget(control.ForgetPool{Pool: "guest", Dry: control.Dry{DryRun: true}})
 		a.WantSyncFailure("guest")
-		if hints := a.ConditionsOf("pool.gone")[0].Hints; !strings.HasSuffix(hints[len(hints)-1], "pool forget guest") {
+		if hints := a.ConditionsOf("pool.gone")[0].Hints; !strings.HasSuffix(hints[len(hints)-1].String(), "pool forget guest") {
 			t.Errorf("the hints are %q", hints)
 		}
 		if done := forget(control.ForgetPool{Pool: "guest"}); len(done.Archived) != 2 {

@@ -110,7 +110,7 @@ func (u *removablePool) follow(hint string) {
 	u.t.Helper()
 	var hints []string
 	for _, w := range lab.JSONOf[control.Status](u.t, u.b.Must("status", "--json")).Warnings {
-		hints = append(hints, w.Hints...)
+		hints = append(hints, w.Hints.Strings()...)
 	}
 	i := slices.IndexFunc(hints, func(h string) bool { return strings.Contains(h, hint) })
 	if i < 0 {

@@ -81,7 +81,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute)
-		if gone := a.Shown(tasks[0]); len(gone.Hints) == 0 || gone.Hints[0] != restore {
+		if gone := a.Shown(tasks[0]); len(gone.Hints) == 0 || gone.Hints[0].String() != restore {
 			t.Errorf("without its share the task is %+v", gone)
 		}
 		if err := a.RestoreFromTask(control.RestoreTask{Task: tasks[0], As: "my photos"}); err != nil {
@@ -138,7 +138,7 @@ func TestAdoptPool_SuggestsOneRestoreForAShareWithItsParts(t *testing.T) {
 		a.Cluster.Advance(11 * time.Minute)
 		var hints []string
 		for _, cause := range a.Overview().Causes {
-			hints = append(hints, cause.Hints...)
+			hints = append(hints, cause.Hints.Strings()...)
 		}
 		for _, shown := range []string{fmt.Sprint(plan.Plan.Facts), fmt.Sprint(hints)} {
 			if !strings.Contains(shown, "task restore photos-nas-b --as photos") || strings.Contains(shown, "--as photos/raw") {

@@ -94,7 +94,9 @@ func TestSourceDamage_EndsOnceTheFileIsRestored(t *testing.T) {
 		}
 		return answer.Value
 	}
-	mentionsVerify := func(c control.Condition) bool { return strings.Contains(strings.Join(c.Hints, "\n"), "replica verify") }
+	mentionsVerify := func(c control.Condition) bool {
+		return strings.Contains(strings.Join(c.Hints.Strings(), "\n"), "replica verify")
+	}
 	if warnings := status().Warnings; !slices.ContainsFunc(warnings, mentionsVerify) {
 		t.Errorf("no hint leads to the damaged files: %+v", warnings)
 	}

@@ -20,7 +20,7 @@ import (
 func wantFreed(a *lab.Appliance, option control.SpaceOption, action string, margin int64) {
 	a.T.Helper()
 	before := a.SettledFree()
-	for command := range strings.SplitSeq(option.Command, " && ") {
+	for command := range strings.SplitSeq(option.Command.String(), " && ") {
 		a.Must(append(strings.Fields(strings.TrimPrefix(command, "sudo btrmesh ")), "--yes")...)
 	}
 	freed := a.SettledFree() - before

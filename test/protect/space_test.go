@@ -269,7 +269,7 @@ func TestPurge_ExplainsAHandedOverShare(t *testing.T) {
 		for range 2 {
 			purged, err := a.Purge(a.Ctx(), control.Purge{})
 			a.Check(err)
-			if len(purged.ReadOnlyShares) != 1 || !strings.HasSuffix(purged.ReadOnlyShares[0].Command, "/photos ro false") {
+			if len(purged.ReadOnlyShares) != 1 || !strings.HasSuffix(purged.ReadOnlyShares[0].Command.String(), "/photos ro false") {
 				t.Errorf("purged: %+v", purged)
 			}
 		}

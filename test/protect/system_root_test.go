@@ -211,7 +211,7 @@ func TestKeysExposed_OutlastsAMoveOfTheStateDirectory(t *testing.T) {
 	if exposed.Level != control.Degraded || len(exposed.Hints) != 2 || !lab.HasKeyOf(a, b) {
 		t.Fatalf("while an earlier snapshot has the keys, status reports %+v", exposed)
 	}
-	paste(b, exposed.Hints[0])
+	paste(b, exposed.Hints[0].String())
 	a.Eventually(lab.Patience, "the warning ends", func() bool { return exposure(a).Code == "" })
 	if lab.HasKeyOf(a, b) {
 		t.Error("nas-b still has the key")
@@ -235,7 +235,7 @@ func TestKeys_ClonesGoOnlyToAVault(t *testing.T) {
 
 	a.System.Bind(lab.MountExt4(t, "256M"), "/mnt/usb")
 	a.Must("vault", "add", "usb", "/mnt/usb/vault", "--key-file", filepath.Join(a.Dir, "sheet"))
-	paste(a, warningOf(a, "share.holds_keys").Hints[0])
+	paste(a, warningOf(a, "share.holds_keys").Hints[0].String())
 	a.Must("sync")
 	a.Eventually(lab.Patience, "the note ends", func() bool { return warningOf(a, "share.holds_keys").Subject != "system:@/clone" })
 	if exposed := exposure(a); exposed.Code != "" {

@@ -39,7 +39,7 @@ func TestRun_RecreatedShareOffersRestoreFirst(t *testing.T) {
 				a.NewShare("photos", nil)
 				a.Trigger(task, false)
 				want := "sudo btrmesh task restore photos-nas-b --as photos-restored"
-				if hints := a.Shown(task).Hints; len(hints) == 0 || hints[0] != want {
+				if hints := a.Shown(task).Hints; len(hints) == 0 || hints[0].String() != want {
 					f.T.Errorf("hints are %q, want %q first", hints, want)
 				}
 				a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-restored"}))

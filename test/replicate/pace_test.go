@@ -48,7 +48,7 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 		}
 		started, err := a.RunTask(a.Ctx(), control.RunTask{Task: task})
 		if err != nil || started.Waiting != "paused until 00:03" ||
-			started.Cure != "sudo btrmesh task edit photos-nas-b --window off" {
+			started.Cure.String() != "sudo btrmesh task edit photos-nas-b --window off" {
 			t.Errorf("RunTask = %+v, %v", started, err)
 		}
 		time.Sleep(time.Minute)

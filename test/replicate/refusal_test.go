@@ -23,7 +23,7 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 		a.WantFailure(task, problem.CodeNoCommonSnapshot,
 			"photos-nas-b has no snapshot in common with nas-b any more; a full send of ~")
 		a.WantState(task, control.StateRefused, "no snapshot in common")
-		if got := a.Last(task).Error.Hints; len(got) != 1 || got[0] != "sudo btrmesh task run photos-nas-b --full" {
+		if got := a.Last(task).Error.Hints; len(got) != 1 || got[0].String() != "sudo btrmesh task run photos-nas-b --full" {
 			t.Errorf("hints: %q", got)
 		}
 		if got := len(a.SnapshotsOf()); got != 1 {

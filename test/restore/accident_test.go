@@ -181,7 +181,7 @@ func TestReverse_PromotedShareWasHandedOver(t *testing.T) {
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: b.Name})
 		b.MustHandOver(b.FailOver("photos@nas-a").Name)
 		_, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
-		if err == nil || !slices.Contains(problem.AsError(err).Hints, "on nas-a: sudo btrmesh task disable "+task) {
+		if err == nil || !slices.Contains(problem.AsError(err).Hints.Strings(), "on nas-a: sudo btrmesh task disable "+task) {
 			f.T.Errorf("error is %v", err)
 		}
 	})

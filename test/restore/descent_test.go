@@ -34,7 +34,7 @@ func wantKeptWork(m *meshtest.Member, file string) {
 		m.T.Fatalf("status has %+v", m.Overview().Warnings)
 	}
 	innermost := slices.MaxFunc(warnings, func(a, b control.Condition) int { return len(a.Subject) - len(b.Subject) })
-	restored := pasteRestore(m, innermost.Hints[0])
+	restored := pasteRestore(m, innermost.Hints[0].String())
 	m.WantFile(restored, file, file)
 	m.DeleteShares(restored)
 }

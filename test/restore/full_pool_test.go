@@ -15,7 +15,7 @@ func TestRecover_SuggestsAddingSpaceBeforeRepeatingIt(t *testing.T) {
 		a.WantSynced()
 		a.ReplaceDisk()
 		leaveRoom(a, 512<<10)
-		if e := a.TryRecover(control.RecoveryScope{}).Error; e == nil || !strings.Contains(e.Hints[0], "add space") {
+		if e := a.TryRecover(control.RecoveryScope{}).Error; e == nil || !strings.Contains(e.Hints[0].String(), "add space") {
 			a.T.Fatalf("the recovery ends with %#v", e)
 		}
 		leaveRoom(a, 1<<30)

@@ -122,7 +122,7 @@ func TestFailover_HintsAtPromoteIfTheNameIsTaken(t *testing.T) {
 		done := b.TryFailover(a)
 		b.WantRefusal(done, problem.CodeShareExists)
 		const want = "to use another name: sudo btrmesh replica promote docs@nas-a --as docs-2"
-		if hints := done.Error.Hints; len(hints) != 1 || hints[0] != want {
+		if hints := done.Error.Hints; len(hints) != 1 || hints[0].String() != want {
 			b.T.Errorf("the hints are %q, want %q", hints, want)
 		}
 		b.WantFile("docs", "letter", "own")

@@ -30,7 +30,7 @@ func withMovedShare(t *testing.T, test func(a, b *meshtest.Member)) {
 func wantOnlyHint(m *meshtest.Member, req fileapi.RestoreFile, hint string) {
 	m.T.Helper()
 	err := m.RestoreFile(m.Ctx(), req, func(fileapi.FileRestore) error { return nil })
-	if err == nil || !slices.Equal(problem.AsError(err).Hints, []string{hint}) {
+	if err == nil || !slices.Equal(problem.AsError(err).Hints.Strings(), []string{hint}) {
 		m.T.Errorf("%+v ends with %#v; want the hint %q", req, err, hint)
 	}
 }

@@ -76,7 +76,7 @@ func TestSuccessor_TaskAddedByHandContinuesTheInheritedReplica(t *testing.T) {
 func restoreNewerWork(m *meshtest.Member) string {
 	m.T.Helper()
 	warnings := m.Overview().Warnings
-	hint := regexp.MustCompile(`task restore (\S+) --snapshot (\S+) --as (\S+)`).FindStringSubmatch(warnings[0].Hints[0])
+	hint := regexp.MustCompile(`task restore (\S+) --snapshot (\S+) --as (\S+)`).FindStringSubmatch(warnings[0].Hints[0].String())
 	if hint == nil {
 		m.T.Fatalf("the warnings are %+v", warnings)
 	}

@@ -60,10 +60,10 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 
 		var requests []control.AcknowledgeReplica
 		for _, c := range a.ConditionsOf(codeNewerWork) {
-			if !slices.Contains(c.Hints, "first plug in nas-a:usb2") {
+			if !slices.Contains(c.Hints.Strings(), "first plug in nas-a:usb2") {
 				a.T.Errorf("the hints are %q", c.Hints)
 			}
-			words := strings.Fields(c.Hints[len(c.Hints)-2]) // the last one gives up the disk
+			words := strings.Fields(c.Hints[len(c.Hints)-2].String()) // the last one gives up the disk
 			request := control.AcknowledgeReplica{Replica: words[4], Snapshot: words[5]}
 			_, err := a.AcknowledgeReplica(a.Ctx(), request)
 			meshtest.WantError(a.T, err, problem.CodePoolAbsent, "usb2")

@@ -102,7 +102,7 @@ func TestFailback_StatusNamesTheWorkThatItLeftOut(t *testing.T) {
 				if len(notes) != 1 {
 					a.T.Fatalf("status has %+v", a.Overview().Warnings)
 				}
-				a.WantFile(pasteRestore(a, notes[0].Hints[0]), "thesis", "work")
+				a.WantFile(pasteRestore(a, notes[0].Hints[0].String()), "thesis", "work")
 			})
 		})
 	}

@@ -132,7 +132,7 @@ func TestReplacementDisk_IsRecoveredAlthoughItHasSharesAlready(t *testing.T) {
 		a.NewShare("docs", map[string]string{"letter": "new"})
 		a.Cluster.Advance(20 * time.Minute)
 		want := "for now called " + interimName(a) + ") replaces it: sudo btrmesh recover"
-		if gone := a.ConditionsOf("pool.gone"); len(gone) != 1 || !strings.Contains(strings.Join(gone[0].Hints, "\n"), want) {
+		if gone := a.ConditionsOf("pool.gone"); len(gone) != 1 || !strings.Contains(strings.Join(gone[0].Hints.Strings(), "\n"), want) {
 			a.T.Errorf("the warnings about the pool are %+v", gone)
 		}
 

@@ -136,7 +136,7 @@ func isRaisedBy(holder *lab.Appliance) func(control.Cause) bool {
 // paste runs the hints of the source that contain text.
 func (o office) paste(warning control.Cause, text string) {
 	o.t.Helper()
-	hints := slices.DeleteFunc(slices.Clone(warning.Hints), func(hint string) bool { return !strings.Contains(hint, text) })
+	hints := slices.DeleteFunc(warning.Hints.Strings(), func(hint string) bool { return !strings.Contains(hint, text) })
 	if len(hints) == 0 {
 		o.t.Fatalf("no hint contains %q: %q", text, warning.Hints)
 	}

@@ -93,7 +93,7 @@ func TestGuest_OwnHintFillsTheHostsNewDisk(t *testing.T) {
 		hint := "sudo btrmesh vault add friend " + f.sheet.Location
 		wantHint(f.A, hint)
 		_, err := f.addAgain("other", hosted.Code, hosted.Gateways[0])
-		if err == nil || !slices.ContainsFunc(problem.AsError(err).Hints, func(h string) bool { return strings.HasSuffix(h, hint) }) {
+		if err == nil || !slices.ContainsFunc(problem.AsError(err).Hints.Strings(), func(h string) bool { return strings.HasSuffix(h, hint) }) {
 			f.T.Errorf("the code under another name gives %+v", problem.AsError(err))
 		}
 		_, err = f.A.AddVault(f.A.Ctx(), control.AddVault{Name: "friend", Location: f.sheet.Location, Dry: control.Dry{DryRun: true}})

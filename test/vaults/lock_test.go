@@ -48,7 +48,7 @@ func TestVault_UnlockLetsARecoveryStartAtOnce(t *testing.T) {
 			a.T.Fatalf("the dry run returned %+v, %v", would.Plan, err)
 		}
 		plan, err := spare.RecoveryPlan(spare.Ctx(), control.Recover{})
-		if err != nil || len(plan.Gaps) != 1 || !strings.HasSuffix(plan.Gaps[0].Hint, "vault unlock usb") {
+		if err != nil || len(plan.Gaps) != 1 || !strings.HasSuffix(plan.Gaps[0].Hint.String(), "vault unlock usb") {
 			a.T.Fatalf("the plan is %+v, %v; want a gap with the hint to unlock", plan, err)
 		}
 

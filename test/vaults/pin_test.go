@@ -34,7 +34,7 @@ func TestCreateSnapshot_HintsPinItInEachVault(t *testing.T) {
 // wantHintsPin follows the hints of a new snapshot of photos, and expects a pinned copy in each of the vaults.
 func wantHintsPin(m *meshtest.Member, created control.SnapshotChange, vaults ...string) {
 	m.T.Helper()
-	for _, hint := range created.Hints {
+	for _, hint := range created.Hints.Strings() {
 		address, name, _ := strings.Cut(strings.TrimPrefix(hint, "sudo btrmesh snapshot pin "), " ")
 		if _, err := m.PinSnapshot(m.Ctx(), control.PinSnapshot{Share: address, Snapshot: name}); err != nil {
 			m.T.Errorf("%s: %v", hint, err)

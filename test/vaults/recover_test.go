@@ -135,7 +135,7 @@ func TestVault_StatusLeadsToAnUnfinishedRecovery(t *testing.T) {
 		time.Sleep(time.Minute)
 		status, err := spare.Status(spare.Ctx(), control.StatusRequest{})
 		spare.Check(err)
-		if len(status.Causes) == 0 || !slices.Equal(status.Causes[0].Hints, []string{"sudo btrmesh recover"}) {
+		if len(status.Causes) == 0 || !slices.Equal(status.Causes[0].Hints.Strings(), []string{"sudo btrmesh recover"}) {
 			a.T.Errorf("the causes are %+v, want the first to have only the hint to recover", status.Causes)
 		}
 	})

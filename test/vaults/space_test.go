@@ -45,7 +45,7 @@ func TestSpace_SeparatesTheNewestFilesOfAVaultFromItsHistory(t *testing.T) {
 		wantAbout("the history", use.UsedBytes-use.NewestBytes(), 2*version)
 
 		option := use.Options[0]
-		if !strings.HasSuffix(option.Command, "vault prune usb") {
+		if !strings.HasSuffix(option.Command.String(), "vault prune usb") {
 			a.T.Errorf("%q frees nothing", option.Command)
 		}
 		_, err := a.DeleteSnapshots(a.Ctx(), control.DeleteSnapshots{Share: option.Subject, Before: option.Snapshot})

@@ -22,7 +22,7 @@ func TestHint_StoppedCopyIsCheckedBeforeItIsGivenUp(t *testing.T) {
 		mustMove(a, control.AddVault{Name: "usb", Location: moved})
 		time.Sleep(2 * time.Hour) // the running tasks repair their copies
 		got := a.ConditionsOf("replica.damaged")
-		if len(got) != 1 || got[0].Hints[0] != "sudo btrmesh vault check usb" {
+		if len(got) != 1 || got[0].Hints[0].String() != "sudo btrmesh vault check usb" {
 			a.T.Errorf("the warnings are %+v, want one that suggests a check", got)
 		}
 	})

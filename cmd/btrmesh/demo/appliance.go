@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -54,14 +55,14 @@ func newAppliance(ctx context.Context, dir, name string, size int64) (*appliance
 	}
 	err = image.Create(a.image(), size, "")
 	if errors.Is(err, exec.ErrNotFound) {
-		return nil, problem.Errorf(codeNeeds, "the demo needs mkfs.btrfs.").Hint("sudo apt install btrfs-progs")
+		return nil, problem.Errorf(codeNeeds, "the demo needs mkfs.btrfs.").Hint(hint.Shell("sudo apt install btrfs-progs"))
 	}
 	if err == nil {
 		a.mounted, err = image.Mount(a.image(), a.pool(), "noatime,nodev,nosuid")
 	}
 	if err != nil {
 		return nil, problem.Errorf(codeNeeds, "the demo needs loop devices, btrfs and the right to mount: %v.", err).
-			Fact("if this is a container, run the demo on the host").Hint("sudo modprobe -a loop btrfs")
+			Fact("if this is a container, run the demo on the host").Hint(hint.Shell("sudo modprobe -a loop btrfs"))
 	}
 	return a, nil
 }

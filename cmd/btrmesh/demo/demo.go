@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 )
@@ -56,13 +57,13 @@ type demo struct {
 func Run(ctx context.Context, c Config) (err error) {
 	if os.Geteuid() != 0 {
 		e := problem.Errorf(codeNeeds,
-			"the demo needs root, since it mounts file systems of its own.").Hint("sudo btrmesh demo")
+			"the demo needs root, since it mounts file systems of its own.").Hint(hint.Demo)
 		e.Exit = problem.ExitNotAllowed
 		return e
 	}
 	d := &demo{Config: c, began: time.Now()}
 	if d.dir, err = makeWorkDir(c.Keep); err != nil {
-		return problem.Errorf(codeBadPlace, "cannot prepare the demo directory: %v.", err).Hint("sudo btrmesh demo --keep DIR")
+		return problem.Errorf(codeBadPlace, "cannot prepare the demo directory: %v.", err).Hint(hint.Demo.WithBlank("--keep", "DIR"))
 	}
 	ctx, d.died = context.WithCancelCause(ctx)
 	defer d.died(nil)
@@ -198,7 +199,7 @@ func (d *demo) end(ctx context.Context, err error) error {
 	e, ok := errors.AsType[*problem.Error](first)
 	if !ok {
 		e = problem.Errorf(codeFailed, "the demo failed: %v.",
-			first).Fact("use --keep to preserve the daemon logs").Hint("sudo btrmesh demo --keep DIR")
+			first).Fact("use --keep to preserve the daemon logs").Hint(hint.Demo.WithBlank("--keep", "DIR"))
 	}
 	if err != nil && left != nil {
 		e = e.Fact("cleanup also failed: %v", left)

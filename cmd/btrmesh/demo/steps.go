@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -110,7 +111,7 @@ func (d *demo) introduce(ctx context.Context) {
 // pair joins each target to nas-a with an invite and grants nas-a access to its pool.
 func (d *demo) pair(ctx context.Context) {
 	for _, target := range d.appliances[1:] {
-		_, rest, _ := strings.Cut(d.command(ctx, d.appliances[0], "pair invite --no-wait"), "btrmesh pair join ")
+		_, rest, _ := strings.Cut(d.command(ctx, d.appliances[0], "pair invite --no-wait"), hint.PairJoin.String())
 		code, _, _ := strings.Cut(rest, "\n")
 		d.command(ctx, target, "pair join "+code+" --receive-into "+poolName)
 	}

@@ -3,12 +3,13 @@
 //
 // The image declares itself through [Variable]. The usual signs of a container would also match LXC and
 // systemd-nspawn, which keep their root file system and run systemd.
-//
-// Hints are written for a package with systemd. In the image, [Hints] rewrites them for terminals, pages and alerts. Stored hints and
-// the API keep the one form that package remedy and other appliances read.
 package container
 
-import "os"
+import (
+	"os"
+
+	"btrmesh/internal/shell"
+)
 
 // Variable is the environment variable that holds the name of the container. The image sets it.
 const Variable = "BTRMESH_CONTAINER"
@@ -19,6 +20,9 @@ func IsInside() bool { return name() != "" }
 // IsOwnRoot reports whether a mount point is the root of the container. That says nothing about the host's system, because
 // an engine may keep its layers on any disk.
 func IsOwnRoot(mountPoint string) bool { return mountPoint == "/" && IsInside() }
+
+// Manage returns the command of the host that applies verb, such as "stop", to the container.
+func Manage(verb string) string { return "sudo " + engine() + " " + verb + " " + shell.Quote(name()) }
 
 func name() string { return os.Getenv(Variable) }
 

@@ -85,7 +85,7 @@ func TestRules_SpareOtherContainers(t *testing.T) {
 		if isolated, err := IsolatedVolumes([]string{"/proc"}); err != nil || len(isolated) > 0 {
 			t.Errorf("%s: isolated volumes %q, %v", manager, isolated, err)
 		}
-		if hint := "sudo systemctl restart btrmesh"; Hints(hint) != hint || IsSystemVolume("/mnt", "/disks") {
+		if IsInside() || IsSystemVolume("/mnt", "/disks") {
 			t.Errorf("%s is taken for the image", manager)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/cluster/discover"
 	"btrmesh/mesh/core/control"
 )
@@ -135,7 +136,7 @@ func (s *Set) ListenConditions() []control.Condition {
 		return nil
 	}
 	return []control.Condition{{
-		Code: "address.missing", Level: control.Critical, Hints: []string{"ip address"},
+		Code: "address.missing", Level: control.Critical, Hints: hint.List{hint.Say("ip address")},
 		Text: fmt.Sprintf("this machine has no address %s. %s will listen on it once it is assigned.", s.ListenHost,
 			s.Name()),
 	}}

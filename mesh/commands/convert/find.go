@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 )
@@ -29,7 +30,7 @@ func (svc *Service) find(ctx context.Context, given string) (Target, error) {
 	}
 	if strings.ContainsRune(given, utf8.RuneError) { // JSON encoding substitutes it for invalid UTF-8
 		return Target{}, problem.Usage("%q is not UTF-8. Share names must be valid UTF-8.", given).
-			Fact("rename the folder first, with sudo mv in its parent directory")
+			Fact("rename the folder first")
 	}
 	given = path.Clean(given) // shell completion appends a slash
 	var found []Target
@@ -62,7 +63,7 @@ func (svc *Service) find(ctx context.Context, given string) (Target, error) {
 	for _, gap := range gaps {
 		missing = missing.Fact("%s", gap.Reason)
 	}
-	return Target{}, missing.Fact("give its absolute path, or its path in the pool").Hint("btrmesh pool list")
+	return Target{}, missing.Fact("give its absolute path, or its path in the pool").Hint(hint.PoolList)
 }
 
 func (svc *Service) findIn(ctx context.Context, pool *pools.Pool, name string) (Target, error) {

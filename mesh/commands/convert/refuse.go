@@ -9,9 +9,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/pools"
@@ -84,7 +84,7 @@ func (svc *Service) checkName(ctx context.Context, pool *pools.Pool, t Target) e
 		refusal = t.refusal("Rockstor already uses its name for " + holder)
 	}
 	free := t.sibling(restore.FreeName(ctx, pool, names, t.Name))
-	return refusal.Hint(shell.Command("rename it first: sudo mv -nT %s %s", t.Path, free))
+	return refusal.Hint(hint.Shell("sudo mv -nT %s %s", t.Path, free).Intro("rename it first"))
 }
 
 func (t Target) refusal(reason string) *problem.Error {
@@ -96,7 +96,7 @@ func (t Target) explain(err error) error {
 	if unfinished, ok := errors.AsType[*inplace.UnfinishedError](err); ok {
 		return problem.Errorf(problem.CodeShareInUse, "%s is a share now, but its conversion is unfinished: %v.", t.Name, unfinished.Err).
 			Fact("no write is lost; btrmesh tries every minute to carry the rest over").
-			Hint(shell.Command("to finish now, stop that program and run: sudo btrmesh share convert %s", t.Path))
+			Hint(hint.ShareConvert.For(t.Path).Intro("to finish now, stop that program and run"))
 	}
 	if busy, ok := errors.AsType[*btrfs.InUseError](err); ok {
 		return revert.ExplainInUse(t.Path, busy)
@@ -114,9 +114,9 @@ func (t Target) explain(err error) error {
 		return e.Fact("unmount it or stop its container, and mount it again after the conversion")
 	case inplace.ObstacleHardLink:
 		return e.Fact("a hard link cannot connect two subvolumes; replace it with a copy, or convert a folder that has all its names").
-			Hint(shell.Command("to list them: sudo find %s -xdev -samefile %s", t.outerPath(), at))
+			Hint(hint.Shell("sudo find %s -xdev -samefile %s", t.outerPath(), at).Intro("to list them"))
 	case inplace.ObstacleLocked:
-		return e.Hint(shell.Command("sudo lsattr -d %s %s", t.Path, path.Dir(t.Path)))
+		return e.Hint(hint.Shell("sudo lsattr -d %s %s", t.Path, path.Dir(t.Path)))
 	case inplace.ObstacleVerity:
 		return e.Fact("a copy would lose that protection; move the file out of the folder")
 	case inplace.ObstacleReadOnly:

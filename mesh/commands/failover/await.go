@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/commands/restore"
@@ -85,7 +85,7 @@ func (t *takingOver) checkHandedOver() error {
 	if !t.req.Back {
 		next := t.adviser().HandOver(inUse, t.Me, false).Intro("To lose none, first run")
 		if !t.dry { // it is too late for a handover
-			next = step.Command("sudo btrmesh status").On(source).Intro("Keep clients away from it, and see")
+			next = hint.Status.AsRoot().On(source).Intro("Keep clients away from it, and see")
 		}
 		t.result.Notices = append(t.result.Notices, restore.Notice{
 			Kind: restore.NotHandedOver, Appliance: source, Names: namesOf(inUse), Next: next,
@@ -94,7 +94,7 @@ func (t *takingOver) checkHandedOver() error {
 	}
 	return problem.Errorf(problem.CodeNotHandedOver, "%s has not handed over %s, so its latest changes would be left behind.",
 		source, btrfs.Some(namesOf(inUse))).
-		Hint(t.adviser().HandOver(inUse, t.Me, len(t.req.Shares) == 0).String())
+		Hint(t.adviser().HandOver(inUse, t.Me, len(t.req.Shares) == 0))
 }
 
 // grantReturn lets the source write the shares that it is handing over, if they came from here.
@@ -204,6 +204,6 @@ func (t *takingOver) awaitHandovers(ctx context.Context) error {
 		}
 		return false, problem.Errorf(problem.CodeNotHandedOver, "%s has not finished the handover of %s: %s.",
 			source.Name, sender.ShareName, cmp.Or(sender.Failure, "it sends nothing")).
-			Hint(t.adviser().HandOver([]*sharetree.Share{sender.From}, t.Me, false).String())
+			Hint(t.adviser().HandOver([]*sharetree.Share{sender.From}, t.Me, false))
 	})
 }

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
@@ -233,7 +233,7 @@ func (svc *Service) CheckStillHeld(ctx context.Context, planned tasks.Handover) 
 		}
 		e := problem.Errorf(problem.CodeShareHandedOver, "%s was handed over, but %s no longer has its replica.", t.Share, target)
 		return e.Fact("unless it is in use there, take it back and repeat the handover").
-			Hint(shell.Command("sudo btrmesh task takeback %s", t.Name))
+			Hint(hint.TaskTakeback.For(t.Name))
 	}
 	return nil
 }

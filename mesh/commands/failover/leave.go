@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/pools"
@@ -57,7 +57,7 @@ func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([
 
 func errNotTakenOver(target, share string) error {
 	return problem.Errorf(problem.CodeShareNotFound, "%s has not taken over %s.", target, share).
-		Fact("--for-good follows a failover").Hint("btrmesh status")
+		Fact("--for-good follows a failover").Hint(hint.Status)
 }
 
 // leaveTree ends the failover of one share.
@@ -121,7 +121,7 @@ func (svc *Service) checkStandInHasCopy(t sharetree.Link) error {
 	}
 	standIn := svc.Peers.NameOf(t.Target)
 	return problem.Errorf(problem.CodeReplicaNotFound, "%s on %s has no copy yet.", t.ShareName, standIn).
-		Hint(shell.Command("sudo btrmesh pool allow %s %s", t.PoolName, standIn)).Hint(shell.Command("on %s: sudo btrmesh sync", standIn))
+		Hint(hint.PoolAllow.For(t.PoolName, standIn)).Hint(hint.Sync.On(standIn))
 }
 
 func (svc *Service) mayHaveUnsentWork(ctx context.Context, members []source.Subvolume) bool {

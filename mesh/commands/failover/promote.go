@@ -9,9 +9,8 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/event"
@@ -44,7 +43,7 @@ func (svc *Service) Promote(
 	if e, isKnown := errors.AsType[*problem.Error](err); isKnown && e.Code == problem.CodeShareExists {
 		tree := sharetree.Of(svc.Inventory.Current())
 		replica, _ := tree.Copy(r.Route())
-		e.Hints = append(step.Hints(svc.adviser().InsteadOfPromotion(tree, replica, as)...), e.Hints...)
+		e.Hints = append(svc.adviser().InsteadOfPromotion(tree, replica, as), e.Hints...)
 	}
 	return done, err
 }
@@ -120,7 +119,7 @@ func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore
 		if svc.Peers.Get(r.ID.Source).IsAlive() {
 			return nil, problem.Errorf(problem.CodeShareInUse, "the handover of the nested subvolume %s has not finished.", p.Path).
 				Fact("%s may have changes that this replica lacks", r.From).
-				Hint(shell.Command("on %s: sudo btrmesh task handover %s", r.From, outer.Name))
+				Hint(hint.TaskHandover.For(outer.Name).On(r.From))
 		}
 		notices = append(notices, restore.Notice{Kind: restore.PartInHandover, Part: p.Path, Appliance: r.From})
 	}

@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -155,14 +155,14 @@ func (svc *Service) explainNotLive(r inventory.Replica) error {
 			continue
 		}
 		obsolete := r.Newest().Task
-		hint := shell.Command("on %s: sudo btrmesh task disable %s", r.From, obsolete)
+		fix := hint.TaskDisable.For(obsolete).On(r.From)
 		if r.ID.Source == svc.Me {
-			hint = shell.Command("sudo btrmesh task disable %s", obsolete)
+			fix = hint.TaskDisable.For(obsolete)
 		}
 		return problem.Errorf(problem.CodeReplicaPromoted, "%s was handed over to %s, so there is nothing to send back.",
 			t.Share, svc.Peers.NameOf(t.Target)).
 			Fact("task %s on %s follows a share from before the promotion", obsolete, r.From).
-			Hint(hint)
+			Hint(fix)
 	}
 	return fail.ShareGone(r.Promoted.Share, svc.Name())
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/facts/inventory"
@@ -74,8 +74,8 @@ func (t *takingOver) errNothing(what string) *problem.Error {
 	if len(t.req.Shares) > 0 {
 		unsent = sharetree.Select(unsent, t.req.Shares...)
 	}
-	e.Hints = step.Hints(t.adviser().Failback(unsent, t.Me, false)...)
-	return e.Hint("btrmesh replica list")
+	e.Hints = t.adviser().Failback(unsent, t.Me, false)
+	return e.Hint(hint.ReplicaList)
 }
 
 // isOutdated reports whether a takeover of r would repeat a failback, and so undo the work that has followed it.

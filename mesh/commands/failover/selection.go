@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -41,7 +41,7 @@ func toHandOver(tree *sharetree.Tree, me certs.ID, req HandoverRequest) ([]*shar
 		wanted = append(wanted, movable...)
 	}
 	if len(wanted) == 0 {
-		return nil, problem.Errorf(problem.CodeTaskNotFound, "no share is replicated to %s.", req.Target.Name).Hint("btrmesh status")
+		return nil, problem.Errorf(problem.CodeTaskNotFound, "no share is replicated to %s.", req.Target.Name).Hint(hint.Status)
 	}
 	slices.SortStableFunc(wanted, func(a, b *sharetree.Share) int { return cmp.Or(byName(a, b), seq.TrueFirst(b.IsGone(), a.IsGone())) })
 	return slices.CompactFunc(wanted, func(a, b *sharetree.Share) bool { return byName(a, b) == 0 }), nil
@@ -53,12 +53,12 @@ func errNotReplicated(share revert.Target, namesakes []*sharetree.Share, target 
 	for _, s := range namesakes {
 		switch {
 		case slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Drift == inventory.Deleted }):
-			return e.Fact("the share was deleted").Hint("btrmesh status")
+			return e.Fact("the share was deleted").Hint(hint.Status)
 		case s.HasMoved() && !s.IsGone() && !s.IsArchived():
-			return e.Fact("another appliance has taken it over").Hint("btrmesh status")
+			return e.Fact("another appliance has taken it over").Hint(hint.Status)
 		}
 	}
-	return e.Hint(shell.Command("sudo btrmesh protect %s --to %s", share.Share, target))
+	return e.Hint(hint.Protect.For(share.Share).With("--to", target))
 }
 
 // sendersOf returns the links along which the requested shares and their parts come to this appliance.
@@ -142,11 +142,11 @@ func toUndo(tree *sharetree.Tree, me certs.ID, home state.Peer, names []string) 
 	for _, name := range names {
 		if len(sharetree.Select(wholes, name)) == 0 {
 			return nil, problem.Errorf(problem.CodeShareNotFound, "%s is not a whole share that stands in for %s.", name, home.Name).
-				Hint("btrmesh status")
+				Hint(hint.Status)
 		}
 	}
 	if len(wholes) == 0 {
-		return nil, problem.Errorf(problem.CodeShareNotFound, "no share stands in for %s.", home.Name).Hint("btrmesh status")
+		return nil, problem.Errorf(problem.CodeShareNotFound, "no share stands in for %s.", home.Name).Hint(hint.Status)
 	}
 	if len(names) > 0 {
 		wholes = sharetree.Select(wholes, names...)

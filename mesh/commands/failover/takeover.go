@@ -10,9 +10,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/pools"
@@ -139,7 +138,7 @@ func (t *takingOver) adviseReturn(ctx context.Context) error {
 		addresses = append(addresses, c.Pool+":"+c.Share)
 	}
 	if taken := sharetree.Select(tree.On(t.Me), addresses...); len(taken) > 0 {
-		t.result.Next = []step.Step{t.adviser().HandOver(taken, t.req.Source.ID, len(t.req.Shares) == 0).Intro("to go back")}
+		t.result.Next = hint.List{t.adviser().HandOver(taken, t.req.Source.ID, len(t.req.Shares) == 0).Intro("to go back")}
 	}
 	return nil
 }
@@ -201,7 +200,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 		Share: o.As, Path: path.Join(pool.Path, o.As), Nested: restore.CountFound(c.Parts),
 		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Plan: promoted.Plan, Notices: slices.Concat(renamed, promoted.Notices),
 	}
-	return change, restore.WithoutOtherName(err, shell.Command("to use another name: sudo btrmesh replica promote %s", r.Address))
+	return change, restore.WithoutOtherName(err, hint.ReplicaPromote.For(r.Address).Intro("to use another name"))
 }
 
 // hasShareAround reports whether the result so far has a share in which a name lies.

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
@@ -105,7 +106,7 @@ func (svc *Service) undoTree(
 	root := tree[0].share
 	if _, exists := root.Original(); !exists {
 		return problem.Errorf(problem.CodeShareNotFound, "%s has lost or given up %s, so it would be live nowhere.", home.Name, root.Name).
-			Hint(svc.adviser().HandOver([]*sharetree.Share{root}, home.ID, false).Intro("to move it there").String())
+			Hint(svc.adviser().HandOver([]*sharetree.Share{root}, home.ID, false).Intro("to move it there"))
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, root.Pool, root.PoolName)
 	if err != nil {
@@ -163,7 +164,7 @@ func (svc *Service) noteWorkLeft(whole *sharetree.Share, at time.Time) error {
 // one of its tasks, or zero.
 func idleSubvolume(ctx context.Context, pool *pools.Pool, uuid btrfs.UUID, t inventory.Task) (btrfs.Share, error) {
 	if t.Drift == inventory.Reverting || t.Drift == inventory.RolledBack {
-		return btrfs.Share{}, problem.Errorf(problem.CodeShareInUse, "%s is being restored.", t.ShareName).Hint("sudo btrmesh sync")
+		return btrfs.Share{}, problem.Errorf(problem.CodeShareInUse, "%s is being restored.", t.ShareName).Hint(hint.Sync)
 	}
 	live, err := pool.ShareByUUID(ctx, uuid)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/state"
 	"btrmesh/stream/gateway"
@@ -64,7 +65,7 @@ func (svc *Service) Switch(on bool, limitBytes *int64, isDry bool) error {
 // replaces its unused code.
 func (svc *Service) Invite(name string, life time.Duration, isDry bool) (client state.GatewayClient, code string, err error) {
 	if err := certs.CheckName(name); err != nil && name != "" {
-		return client, "", fail.BadName("a client", name, nil, "btrmesh gateway invite --help")
+		return client, "", fail.BadName("a client", name, nil, hint.GatewayInvite.Help())
 	}
 	invite, err := certs.NewInvite(svc.Me)
 	if err != nil {
@@ -98,12 +99,12 @@ func hasClient(g *state.Gateways, name string) bool {
 func checkNewClient(g *state.Gateways, name string) error {
 	switch {
 	case !g.On:
-		return problem.Errorf(problem.CodeGatewayOff, "this appliance is not a gateway.").Hint("sudo btrmesh gateway on")
+		return problem.Errorf(problem.CodeGatewayOff, "this appliance is not a gateway.").Hint(hint.GatewayOn)
 	case hasClient(g, name):
 		return problem.Errorf(problem.CodeNameTaken, "the gateway has a client called %s. Choose another name, or revoke that one.", name).
-			Hint("btrmesh gateway status")
+			Hint(hint.GatewayStatus)
 	case len(g.Clients) >= maxClients:
-		return problem.Usage("a gateway has at most %d clients.", maxClients).Hint("btrmesh gateway status")
+		return problem.Usage("a gateway has at most %d clients.", maxClients).Hint(hint.GatewayStatus)
 	}
 	return nil
 }
@@ -114,7 +115,7 @@ func (svc *Service) Revoke(nameOrID string, isDry bool) (name string, err error)
 		i := slices.IndexFunc(g.Clients, func(c state.GatewayClient) bool { return c.Name == nameOrID || isID(c.ID, nameOrID) })
 		if i < 0 {
 			return problem.Errorf(problem.CodeGatewayNotFound, "the gateway has no client called %.64s.", nameOrID).
-				Fact("members use the gateway until they are removed from the mesh").Hint("btrmesh gateway status")
+				Fact("members use the gateway until they are removed from the mesh").Hint(hint.GatewayStatus)
 		}
 		name = g.Clients[i].Name
 		g.Clients = slices.Delete(g.Clients, i, i+1)

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/state"
@@ -32,7 +33,7 @@ func (svc *Service) Use(ctx context.Context, invite certs.Invite, address string
 			g.Used = slices.DeleteFunc(g.Used, func(u state.UsedGateway) bool { return invite.Matches(u.ID) || u.Address == address })
 			if len(g.Used) >= maxUsed {
 				return problem.Usage("an appliance uses at most %d gateways outside its mesh. Leave one first.", maxUsed).
-					Hint("btrmesh gateway status")
+					Hint(hint.GatewayStatus)
 			}
 			g.Used = append(g.Used, state.UsedGateway{ID: id, Address: address})
 			return nil
@@ -59,7 +60,7 @@ func (svc *Service) Leave(addressOrID string, isDry bool) (string, error) {
 		i := slices.IndexFunc(g.Used, func(u state.UsedGateway) bool { return u.Address == address || isID(u.ID, addressOrID) })
 		if i < 0 {
 			return problem.Errorf(problem.CodeGatewayNotFound, "this appliance uses no gateway at %.100s.", addressOrID).
-				Fact("a member stops being a gateway with \"btrmesh gateway off\" there").Hint("btrmesh gateway status")
+				Hint(hint.GatewayOff.ForOthers().Intro("to stop a member from being a gateway, there"), hint.GatewayStatus)
 		}
 		left = g.Used[i]
 		g.Used = slices.Delete(g.Used, i, i+1)

@@ -17,10 +17,10 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/caller"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/event"
 	"btrmesh/state"
 	"btrmesh/vault/backend"
@@ -117,7 +117,7 @@ func (svc *Service) newGuest(ctx context.Context, req Invitation) (state.Guest, 
 		record = earlier.record
 	}
 	if err := certs.CheckName(record.Name); err != nil {
-		return state.Guest{}, fail.BadName("a guest", record.Name, err, "--name NAME")
+		return state.Guest{}, fail.BadName("a guest", record.Name, err, hint.Again("--name", "NAME"))
 	}
 	if err := req.applyTo(&record); err != nil {
 		return state.Guest{}, err
@@ -170,10 +170,10 @@ func (g guest) checkNeedsCode(ctx context.Context) error {
 	case trouble != nil:
 		return problem.Errorf(problem.CodeVaultExists, "%s belongs to guest %s, and cannot be used: %v.",
 			g.record.Directory, g.record.Name, trouble).
-			Hint("btrmesh status")
+			Hint(hint.Status)
 	}
 	return problem.Errorf(problem.CodeVaultExists, "%s holds the vault of guest %s, who needs no new code.", g.record.Directory, g.record.Name).
-		Hint(shell.Command("to change its limits: sudo btrmesh guest limit %s --quota SIZE", g.record.Name))
+		Hint(hint.GuestLimit.For(g.record.Name).WithBlank("--quota", "SIZE").Intro("to change its limits"))
 }
 
 // checkStillMounted fails if the directory of a guest would now be on the file system beneath its former one.
@@ -183,8 +183,8 @@ func checkStillMounted(g state.Guest, mountPoint string) error {
 		return nil
 	}
 	return problem.Errorf(problem.CodePoolAbsent, "the disk of guest %s is not mounted at %s. Nothing was written.", g.Name, g.MountPoint).
-		Hint(shell.Command("sudo mount %s", g.MountPoint)).
-		Hint(shell.Command("to host the guest on another disk, first: sudo btrmesh guest end %s", g.Name))
+		Hint(hint.Shell("sudo mount %s", g.MountPoint)).
+		Hint(hint.GuestEnd.For(g.Name).Intro("to host the guest on another disk, first"))
 }
 
 // checkOthers fails if a new guest would share a name or a directory with another.

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -29,7 +30,7 @@ import (
 func (svc *Service) ForgetPool(ctx context.Context, place state.PolicyTarget, dry bool) (GivenUp, error) {
 	switch {
 	case model.IsVault(place.Pool):
-		return GivenUp{}, problem.Usage("%s is a vault.", place.Pool).Hint("btrmesh vault remove --help")
+		return GivenUp{}, problem.Usage("%s is a vault.", place.Pool).Hint(hint.VaultRemove.Help())
 	case place.Pool == "":
 		return GivenUp{}, fail.PoolNotFound("this appliance", place.Pool, svc.Pools.Names(ctx))
 	}
@@ -94,14 +95,14 @@ func (svc *Service) forgetRemotePool(ctx context.Context, r records, place state
 	}
 	if len(users) == 0 && g.IsZero() {
 		return GivenUp{}, problem.Errorf(problem.CodePoolNotFound, "no task or policy sends copies to %s:%s.", holder, place.Pool).
-			Hint("btrmesh task list")
+			Hint(hint.TaskList)
 	}
 	returns := func(p Placed) bool { return p.Target == place }
 	if slices.ContainsFunc(placed(svc.reconcile(ctx, r.without(lost, g.Archived), true)), returns) {
 		return GivenUp{}, problem.Errorf(problem.CodePoolInUse,
 			"the place is %s itself, which keeps the copies in %s while that pool accepts them.", holder, place.Pool).
-			Hint(shell.Command("on %s: sudo btrmesh pool deny %s %s", holder, place.Pool, svc.Name())).
-			Hint(shell.Command("sudo btrmesh appliance remove %s --dry-run", holder))
+			Hint(hint.PoolDeny.For(place.Pool, svc.Name()).On(holder)).
+			Hint(hint.ApplianceRemove.For(holder).Switch("--dry-run"))
 	}
 	if dry {
 		return g, nil

@@ -3,9 +3,9 @@ package policy
 import (
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/spelling"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
@@ -59,7 +59,7 @@ func (r records) editedList(p state.Policy, list, added, removed []string) ([]st
 		}
 		if !slices.ContainsFunc(list, isMeant) {
 			return nil, problem.Usage("that list of policy %s has no entry %.200q. Nothing was changed.", p.Name, given).
-				Hint(shell.Command("btrmesh policy show %s", p.Name))
+				Hint(hint.PolicyShow.For(p.Name))
 		}
 		list = slices.DeleteFunc(list, isMeant)
 	}
@@ -93,7 +93,7 @@ func editedTargets(p state.Policy, list, added, removed []state.PolicyTarget) ([
 		isMeant := func(to state.PolicyTarget) bool { return to == given || to.Holder() == given || to == given.Holder() }
 		if !slices.ContainsFunc(list, isMeant) {
 			return nil, problem.Usage("policy %s does not have the place to remove. Nothing was changed.", p.Name).
-				Hint(shell.Command("btrmesh policy show %s", p.Name))
+				Hint(hint.PolicyShow.For(p.Name))
 		}
 		list = slices.DeleteFunc(list, isMeant)
 	}
@@ -114,5 +114,5 @@ func editedTargets(p state.Policy, list, added, removed []state.PolicyTarget) ([
 
 func errLastEntry(p state.Policy, kind string) error {
 	return problem.Usage("policy %s would have no %s left. Add another in the same command, or remove the policy.", p.Name, kind).
-		Hint(shell.Command("btrmesh policy show %s", p.Name))
+		Hint(hint.PolicyShow.For(p.Name))
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/facts/placement"
@@ -40,7 +41,7 @@ func (w wish) extendNamed(p state.Policy) (Request, error) {
 		return w.givePlaceTo(p)
 	case !w.keepsTargets(p):
 		return Request{}, problem.Usage("policy %s has other targets, and protect does not replace them.", p.Name).
-			Hint("btrmesh policy edit --help")
+			Hint(hint.PolicyEdit.Help())
 	case !w.canJoin(p):
 		return Request{}, problem.Usage("policy %s cannot include these shares; without --policy, they get their own.", p.Name)
 	}

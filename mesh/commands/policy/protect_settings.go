@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/snapshots"
@@ -228,7 +229,7 @@ func (svc *Service) storeSettings(ctx context.Context, r *records, w wish, dry b
 		}
 	}
 	if total.steps == 0 && !slices.ContainsFunc(r.tasks, w.names) {
-		return Protected{}, Request{}, problem.Usage("no copy matches, so nothing was changed.").Hint("btrmesh task list")
+		return Protected{}, Request{}, problem.Usage("no copy matches, so nothing was changed.").Hint(hint.TaskList)
 	}
 	d, err := w.draft(*r)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/state"
@@ -35,7 +36,7 @@ func (svc *Service) ReplacePlace(ctx context.Context, swap Swap, dry bool) (Swap
 	defer done()
 	edits := swap.editsOf(r.policies)
 	if len(edits) == 0 {
-		return Swapped{}, problem.Usage("no policy names this place, so add tasks to the new one yourself.").Hint("btrmesh task list")
+		return Swapped{}, problem.Usage("no policy names this place, so add tasks to the new one yourself.").Hint(hint.TaskList)
 	}
 	old := r.places[swap.Old]
 	layer := old.Values.Layer(old.Keys &^ swap.unfitKeys())

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
@@ -122,7 +123,7 @@ func errNoShare(entry string) error {
 	return problem.Usage("%.200q is no share or subvolume, so it cannot be excluded. Nothing was changed.", entry).
 		Fact("a folder is copied with its share, unless share convert makes it a subvolume").
 		Fact("for shares that do not exist yet, give a pattern such as 'scratch*'").
-		Hint("btrmesh share list")
+		Hint(hint.ShareList)
 }
 
 // poolsToCover returns the pools that a request adds to the policies for all shares. Only a request without a setting

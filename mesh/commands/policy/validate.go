@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/tasks"
@@ -57,7 +58,7 @@ type Request struct {
 func newPolicy(req Request) (state.Policy, error) {
 	switch {
 	case state.CheckTask(req.Name) != nil || strings.HasPrefix(req.Name, "."):
-		return state.Policy{}, fail.BadName("a policy", req.Name, nil, "btrmesh policy add --help")
+		return state.Policy{}, fail.BadName("a policy", req.Name, nil, hint.PolicyAdd.Help())
 	case !req.All && len(req.Shares) == 0:
 		return state.Policy{}, problem.Usage("select the shares with --all or --share.")
 	case req.Copies == 0 && len(req.Targets) == 0:
@@ -121,7 +122,7 @@ func checkRequest(req Request) error {
 	}
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" || path.IsAbs(pattern) || len(pattern) > maxPatternBytes {
-			return input.Invalid("the pattern", pattern, "give a name from btrmesh share list, or a pattern such as 'home/*'")
+			return input.Invalid("the pattern", pattern, "give the name of a share, or a pattern such as 'home/*'")
 		}
 	}
 	return nil
@@ -129,7 +130,7 @@ func checkRequest(req Request) error {
 
 // checkTargets requires different appliances, or else different disks that may be away.
 func checkTargets(p state.Policy) error {
-	const example = "for example: sudo btrmesh protect --to APPLIANCE:usb1 --to APPLIANCE:usb2 --away 14d"
+	example := hint.Protect.With("--to", "APPLIANCE:usb1").With("--to", "APPLIANCE:usb2").With("--away", "14d").Intro("for example")
 	rotates := p.Settings.MayBeAway()
 	if rotates && !namesPools(p) {
 		return problem.Usage("--away needs each disk to be named with --to APPLIANCE:POOL.").Hint(example)

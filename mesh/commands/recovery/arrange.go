@@ -81,7 +81,7 @@ func (p *recoveryPlan) checkName(name string, tasks []state.Task) error {
 	for _, s := range outlineOf(p.shares).At(name).Around() {
 		if s.present.IsZero() {
 			return problem.Usage("%s lies inside %s, and comes back with it.", name, s.name).
-				Hint(step.Recover(s.name).String())
+				Hint(step.Recover(s.name))
 		}
 	}
 	isLost := slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.name == name })

@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/pools"
@@ -126,8 +126,7 @@ func (svc *Service) lostReplicas(ctx context.Context, d backupDisk) ([]inventory
 	}
 	if slices.ContainsFunc(lost, func(r inventory.Replica) bool { return r.Source != lost[0].Source }) {
 		return nil, problem.Usage("the disk at %s has the copies of several appliances. Choose the one that is lost.", d.Path).
-			Hint(d.view.ListFromDisk()).Hint(step.Adopt(d.Name).String()).
-			Hint(step.Replace("OLD", svc.Name()).String())
+			Hint(d.view.ListFromDisk(), step.Adopt(d.Name), step.ReplaceAnyBy(svc.Name()))
 	}
 	return append(lost, own...), nil
 }
@@ -195,7 +194,7 @@ func (p *recoveryPlan) checkBlocked() error {
 	e := problem.Errorf(problem.CodeRestoreIncomplete, "recovered %s, but left out %s.", countShares(len(p.shares)), countShares(len(wanted)))
 	for _, s := range wanted {
 		e = e.Fact("%s: this appliance has copied a share of that name with files of its own; both copies stay", s.name).
-			Hint(shell.Command("to get the old files: sudo btrmesh restore %s --from %s --to DIRECTORY", s.replica, s.disk))
+			Hint(hint.Restore.For(s.replica).With("--from", s.disk).WithBlank("--to", "DIRECTORY").Intro("to get the old files"))
 	}
 	return e
 }

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -187,7 +188,7 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 			e = e.Fact("skipped: %s", file)
 		}
 		if slices.ContainsFunc(failed, r.plan.lacksRoomFor) {
-			e = e.Hint("first add space to the pool, or free some; to see what uses it: btrmesh space")
+			e = e.Hint(hint.Space.Intro("first add space to the pool, or free some; to see what uses it"))
 		}
 	case !r.skipped.IsZero():
 		return restore.WithGaps(fail.FilesSkipped("the data", r.skipped.Files, r.skipped.More), r.plan.gaps)
@@ -197,11 +198,11 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 	default:
 		return nil
 	}
-	e = restore.WithGaps(e, r.plan.gaps).Hint(r.repetition(ctx, failed).Intro("to continue").String())
+	e = restore.WithGaps(e, r.plan.gaps).Hint(r.repetition(ctx, failed).Intro("to continue"))
 	for _, gap := range r.plan.gaps {
 		place, isListed := r.Pools.Place(gap.Pool)
 		if gap.Appliance == r.Name() && gap.Pool != "" && (!isListed || place.IsUnplugged()) {
-			e.Hints = step.Append(e.Hints, advice.GiveUp(gap.Pool))
+			e.Hints = e.Hints.Append(advice.GiveUp(gap.Pool))
 		}
 	}
 	return e
@@ -218,11 +219,11 @@ func (r *recovering) checkAdopted(ctx context.Context) error {
 		trouble = "the disk of pool %s needs your consent before it receives copies."
 	}
 	return problem.Errorf(problem.CodeRestoreIncomplete, trouble, left[0].Name).
-		Hint(r.repetition(ctx, nil).Intro("to use it").String())
+		Hint(r.repetition(ctx, nil).Intro("to use it"))
 }
 
 // repetition returns the command that continues the recovery of the failed shares.
-func (r *recovering) repetition(ctx context.Context, failed []*lostShare) step.Step {
+func (r *recovering) repetition(ctx context.Context, failed []*lostShare) hint.Hint {
 	failedWith := func(code string) bool {
 		return slices.ContainsFunc(failed, func(s *lostShare) bool { return problem.AsError(s.problem).Code == code })
 	}
@@ -231,10 +232,10 @@ func (r *recovering) repetition(ctx context.Context, failed []*lostShare) step.S
 	if len(r.plan.grants) > 0 {
 		from = r.Peers.NameOf(given.Sender)
 	}
-	return step.RecoverFrom(from, given.Shares...).With(step.Pool, given.Pool).
-		Switch(step.Yes, len(r.poolsToAdopt(ctx, r.plan)) > 0).
-		Switch(step.AllowMissing, given.Accept.Missing || failedWith(problem.CodePartMissing)).
-		Switch(step.SkipDamaged, given.Accept.Damage || failedWith(problem.CodeSnapshotDamaged))
+	return step.RecoverFrom(from, given.Shares...).With("--pool", given.Pool).
+		SwitchIf("--yes", len(r.poolsToAdopt(ctx, r.plan)) > 0).
+		SwitchIf("--allow-missing", given.Accept.Missing || failedWith(problem.CodePartMissing)).
+		SwitchIf("--skip-damaged", given.Accept.Damage || failedWith(problem.CodeSnapshotDamaged))
 }
 
 func countShares(n int) string {
@@ -247,6 +248,6 @@ func countShares(n int) string {
 // withHintsAsFacts makes Reason include the hints of a problem.
 func withHintsAsFacts(trouble error) error {
 	e := *problem.AsError(trouble)
-	e.Facts = slices.Concat(e.Facts, e.Hints)
+	e.Facts = slices.Concat(e.Facts, e.Hints.Strings())
 	return &e
 }

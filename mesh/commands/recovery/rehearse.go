@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -170,7 +171,7 @@ func (r *rehearsing) selectPlaces() ([]place, error) {
 	}
 	gaps := r.survey.finder.AllGaps()
 	if wanted := r.survey.options.Place; wanted != "" && len(names) == 0 {
-		return nil, problem.Errorf(problem.CodeReplicaNotFound, "no place called %.80q has such copies.", wanted).Hint("btrmesh status")
+		return nil, problem.Errorf(problem.CodeReplicaNotFound, "no place called %.80q has such copies.", wanted).Hint(hint.Status)
 	}
 	for _, name := range r.survey.options.Shares {
 		if !shares[name] {
@@ -179,7 +180,7 @@ func (r *rehearsing) selectPlaces() ([]place, error) {
 	}
 	if len(names) == 0 {
 		e := problem.Errorf(problem.CodeReplicaNotFound, "no copies were found to test.")
-		return nil, restore.WithGaps(e, gaps).Hint(step.TestRecovery(step.Location).Intro("for a vault or disk of another appliance").String())
+		return nil, restore.WithGaps(e, gaps).Hint(step.TestRecoveryFromAny().Intro("for a vault or disk of another appliance"))
 	}
 	return slices.SortedFunc(maps.Keys(names), func(a, b place) int { return cmp.Compare(names[a], names[b]) }), nil
 }

@@ -9,9 +9,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/facts/catalog"
@@ -120,7 +120,7 @@ func (svc *Service) deleteIfEmpty(ctx context.Context, r inventory.Replica, dry 
 	if !isEmpty {
 		return problem.Usage("%s already has its own replica called %s in pool %s.", r.From, r.Share, r.Pool.Name).
 			Fact("move the files of that share elsewhere, disable its task and delete the replica; then repeat the command").
-			Hint(shell.Command("on %s: sudo btrmesh task disable %s", r.From, r.Newest().Task))
+			Hint(hint.TaskDisable.For(r.Newest().Task).On(r.From))
 	}
 	snapshots := svc.Catalog.In(pool)
 	deletion, err := snapshots.PlanReplicaDeletion(ctx, r.Replica, func(btrfs.UUID) bool { return true })
@@ -140,7 +140,7 @@ func (svc *Service) checkLost(ctx context.Context, lost state.Peer) error {
 	}
 	if svc.Peers.Get(lost.ID).Unreachable {
 		return problem.Usage("%s still answers other members. Shut it down before you replace it.", lost.Name).
-			Hint(shell.Command("btrmesh ping %s", lost.Name))
+			Hint(hint.Ping.For(lost.Name))
 	}
 	if svc.Peers.Get(lost.ID).Online {
 		if _, err := svc.Contact.Ping(ctx, lost); err == nil {

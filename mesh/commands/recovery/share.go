@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/pools"
@@ -74,7 +75,7 @@ func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*l
 	}
 	result, err := r.carryOutOrder(ctx, o, members)
 	if err != nil {
-		return restore.WithoutOtherName(err, "")
+		return restore.WithoutOtherName(err, hint.Hint{})
 	}
 	for _, one := range result.Placed {
 		if member := memberAt(members, one); member != nil {

@@ -9,9 +9,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 )
@@ -200,7 +200,7 @@ func (o *Order) chooseBeforePart(notFound error) (Choice, error) {
 	if o.Folder != "" {
 		return Choice{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", c.Root.Name, part.Name).
 			Fact("a restore brings back the files of a folder in it and keeps new ones; a rollback of %s also removes those", part.Name).
-			Hint(shell.Command("sudo btrmesh restore %s --at %s --overwrite", path.Join(part.Name, o.Folder), c.Root.Name))
+			Hint(hint.Restore.For(path.Join(part.Name, o.Folder)).With("--at", c.Root.Name).Switch("--overwrite"))
 	}
 	folder := Choice{RestorePoint: nesting.RestorePoint{Root: c.Root}, Dir: path.Join(c.Dir, dir), Named: true}
 	for _, p := range c.Parts {

@@ -6,13 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 )
@@ -33,19 +32,19 @@ func (svc *Service) shareExists(ctx context.Context, pool *pools.Pool, name stri
 
 // WithoutOtherName adapts an error about the name of a new share to a command that has no --as. The hint moves to the command
 // instead, unless that is empty.
-func WithoutOtherName(err error, instead string) error {
+func WithoutOtherName(err error, instead hint.Hint) error {
 	e, isKnown := errors.AsType[*problem.Error](err)
 	if !isKnown || (e.Code != problem.CodeShareExists && e.Code != problem.CodeBadName) {
 		return err
 	}
 	adapted := *e
 	adapted.Hints = nil
-	for _, hint := range e.Hints {
+	for _, h := range e.Hints {
 		switch {
-		case !strings.HasPrefix(hint, "--as "):
-			adapted.Hints = append(adapted.Hints, hint)
-		case instead != "":
-			adapted.Hints = append(adapted.Hints, instead+" "+hint)
+		case !h.Is(hint.Again("--as", "")):
+			adapted.Hints = append(adapted.Hints, h)
+		case !instead.IsZero():
+			adapted.Hints = append(adapted.Hints, instead.WithFlags(h.Commands[0].Flags...))
 		}
 	}
 	return &adapted
@@ -53,9 +52,9 @@ func WithoutOtherName(err error, instead string) error {
 
 // WithTaskRestore is WithoutOtherName for a command that brings back the share of a task under its own name.
 func WithTaskRestore(err error, t state.Task, which Selector) error {
-	command := shell.Command("to use another name: sudo btrmesh task restore %s", t.Name)
+	command := hint.TaskRestore.For(t.Name).Intro("to use another name")
 	if !which.IsNewest() {
-		command += shell.Command(" --snapshot %s", which.Text)
+		command = command.With("--snapshot", which.Text)
 	}
 	return WithoutOtherName(err, command)
 }
@@ -137,7 +136,7 @@ func (o *Order) prepareWithParents(ctx context.Context) (Planned, error) {
 	for _, outer := range o.Finder.outline().At(o.As).Around() {
 		if _, err := os.Lstat(path.Join(o.Pool.Path, outer.Share)); err != nil && outer.Enabled {
 			return Planned{}, problem.Usage("%s lies in %s, which is gone too. Restore that first.", o.As, outer.Share).
-				Hint(shell.Command("sudo btrmesh task restore %s --as %s", outer.Name, outer.Share))
+				Hint(hint.TaskRestore.For(outer.Name).With("--as", outer.Share))
 		}
 	}
 	return o.Prepare(ctx)

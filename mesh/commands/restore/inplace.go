@@ -23,7 +23,7 @@ func (o *Order) limitToFolder(c Choice) (Choice, error) {
 		name := path.Join(o.As, part.Path)
 		e := problem.Usage("%s was a subvolume at the time of snapshot %s, so it can only return as a whole.", name, c.Root.Name)
 		if part.State == nesting.Found {
-			e = e.Hint(step.RollBack(name, part.Snapshot.Name).String())
+			e = e.Hint(step.RollBack(name, part.Snapshot.Name))
 		}
 		return Choice{}, e
 	}

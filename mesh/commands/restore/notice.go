@@ -8,10 +8,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/step"
 	"btrmesh/state"
 )
 
@@ -137,7 +137,7 @@ type Notice struct {
 	Names                      []string
 	Flags                      btrfs.InodeFlags
 	Policy                     *OmittedPolicy
-	Next                       step.Step   // that ends it, if that depends on the state of the share
+	Next                       hint.Hint   // that ends it, if that depends on the state of the share
 	Order                      model.Order // of the restored state to Snapshot
 	Ignored                    ignore.Filter
 	Gap                        nesting.Gap

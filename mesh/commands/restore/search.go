@@ -10,9 +10,9 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -92,7 +92,7 @@ func (o *Order) checkSearch(history []model.Snapshot, chosen model.Snapshot, fou
 	t := *o.Task
 	gaps := o.gapsOfShare(f, f.SiblingsOf(t), func(btrfs.UUID) bool { return false })
 	hiding := o.gapsHidingCloser(history, chosen, slices.DeleteFunc(f.SiblingsOf(t), state.Task.MayBeAway))
-	listHint := shell.Command("btrmesh snapshot list %s", t.Name)
+	listHint := hint.SnapshotList.For(t.Name)
 	switch {
 	case len(gaps) > 0 && !found:
 		e := problem.Errorf(problem.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/replication/vaultpool"
@@ -37,7 +37,7 @@ func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) 
 	j := operation.Job{
 		Kind: "restore", Subject: restoreSubject(t), Options: req.Accept,
 		Description: fmt.Sprintf("the restore of %s as %q", cmp.Or(req.Snapshot.Text, "the newest snapshot"), req.As),
-		CancelHint:  shell.Command("sudo btrmesh task cancel %s", t.Name),
+		CancelHint:  hint.TaskCancel.For(t.Name),
 	}
 	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
 		outcome, err := svc.restoreTask(ctx, t, req, Progress{o}, false)
@@ -107,8 +107,8 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		result.Notices = slices.DeleteFunc(result.Notices, isHidden)
 		e := problem.Errorf(problem.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
 			req.As, result.Root.Name)
-		hint := shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name)
-		return result.outcome(), WithGaps(e, result.Plan.Gaps).Hint(hint)
+		fix := hint.SnapshotList.For(t.Name).Remark("once it is available again")
+		return result.outcome(), WithGaps(e, result.Plan.Gaps).Hint(fix)
 	}
 	return result.outcome(), nil
 }

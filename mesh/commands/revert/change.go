@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/openfiles"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/operation"
 )
@@ -42,7 +42,7 @@ type Change struct {
 type Changes struct {
 	Shares  []Change
 	Notices []restore.Notice
-	Next    []step.Step // if all shares have succeeded
+	Next    hint.List // if all shares have succeeded
 
 	Casualties    []Casualty // that a rollback leaves out
 	CasualtiesErr error      // why they are unknown

@@ -10,8 +10,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 )
 
@@ -95,7 +95,7 @@ func (p *Plan) stepAt(at string) *Step {
 // errPartWithoutTask takes problem.CodePartMissing only where --allow-missing helps.
 func errPartWithoutTask(code, name string) error {
 	return problem.Errorf(code, "the nested subvolume %s has no task, so its present state cannot be saved.", name).
-		Hint(shell.Command("sudo btrmesh protect %s", name))
+		Hint(hint.Protect.For(name))
 }
 
 // movedOutOf returns [btrfs.RevertRequest.Moved] for the live subvolume at the path outer. A part that has been deleted

@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 )
@@ -46,10 +46,10 @@ func (p *Plan) explainFolder(err error) error {
 	switch {
 	case errors.Is(err, inplace.ErrNoFolder) && pattern != "":
 		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",
-			root.Snapshot.Name, name, pattern).Hint(shell.Command("sudo btrmesh file versions %s", name))
+			root.Snapshot.Name, name, pattern).Hint(hint.FileVersions.For(name))
 	case errors.Is(err, inplace.ErrNoFolder):
 		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", root.Snapshot.Name, name).
-			Fact("for a single file, use btrmesh restore").Hint(shell.Command("sudo btrmesh file versions %s", name))
+			Fact("restore a single file instead of rolling it back").Hint(hint.FileVersions.For(name))
 	case errors.Is(err, inplace.ErrFolderBlocked):
 		return fail.BadDestination(name, inplace.ErrFolderBlocked.Error())
 	}

@@ -15,6 +15,7 @@ import (
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -187,8 +188,8 @@ func (p *Plan) inheritUnfinished() error {
 	return nil
 }
 
-func resumeHint(pool *pools.Pool, share string) string {
-	return step.ResumeRollback(pool.Name + ":" + share).String()
+func resumeHint(pool *pools.Pool, share string) hint.Hint {
+	return step.ResumeRollback(pool.Name + ":" + share)
 }
 
 // holders returns the names of the tasks that keep the snapshot of a step.

@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
@@ -76,7 +77,7 @@ func (p *Plan) checkIdle(ctx context.Context) error {
 			continue
 		}
 		if step.Live.ReadOnly && !p.Kind.IsTakeover() {
-			return problem.Errorf(problem.CodeShareHandedOver, "%s is read-only, as after a handover.", step.Live.Name).Hint("btrmesh status")
+			return problem.Errorf(problem.CodeShareHandedOver, "%s is read-only, as after a handover.", step.Live.Name).Hint(hint.Status)
 		}
 		if err := CheckIdle(ctx, p.Pool, step.Live.Share, p.folderOf(step)); err != nil {
 			return p.explain(step, err)
@@ -96,10 +97,9 @@ func (p *Plan) checkRemovals(step *Step) error {
 		Hint(p.restoreBesideHint())
 }
 
-func (p *Plan) restoreBesideHint() string {
+func (p *Plan) restoreBesideHint() hint.Hint {
 	root := p.Root()
-	return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s",
-		root.Live.Tasks[0].Name, root.Snapshot.Name, strings.ReplaceAll(root.Live.Name, "/", "-")+"-restored")
+	return hint.TaskRestore.For(root.Live.Tasks[0].Name).With("--snapshot", root.Snapshot.Name).With("--as", strings.ReplaceAll(root.Live.Name, "/", "-")+"-restored")
 }
 
 // explain turns the refusals of package btrfs into errors for users.
@@ -136,7 +136,7 @@ func checkSpace(pool *pools.Pool, need int64) error {
 	}
 	if uint64(need) > space.Free {
 		return problem.Errorf(problem.CodeNoSpace, "pool %s has %s free, and the change needs about %s. Nothing was changed.",
-			pool.Name, quantity.Size(space.Free), quantity.Size(uint64(need))).Hint("btrmesh space")
+			pool.Name, quantity.Size(space.Free), quantity.Size(uint64(need))).Hint(hint.Space)
 	}
 	return nil
 }

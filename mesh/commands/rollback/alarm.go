@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
@@ -143,7 +143,7 @@ func (r *rollingBack) beforeAlarm(
 	switch isNamed := len(r.req.Shares) > 0; {
 	case !alarms.raised:
 		return restore.Selector{}, false, errNoAlarm("neither " + share + " nor a subvolume in it").
-			Hint(shell.Command("btrmesh snapshot list %s", share))
+			Hint(hint.SnapshotList.For(share))
 	case len(open) == 0:
 		r.addUnchanged(in, in.shares[share], "", alarms.notices...)
 		return restore.Selector{}, false, nil

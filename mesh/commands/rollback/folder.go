@@ -3,9 +3,9 @@ package rollback
 import (
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/facts/sharetree"
 )
@@ -19,7 +19,7 @@ func (req Request) checkFolders(targets []revert.Target) error {
 	for _, folder := range seq.Filter(targets, func(t revert.Target) bool { return t.Folder != "" }) {
 		if req.BeforeAlarm {
 			return problem.Usage("--before-alarm returns whole shares. For the folder %s, choose a time with --to.", folder.Name()).
-				Hint(shell.Command("btrmesh snapshot list %s", folder.Share))
+				Hint(hint.SnapshotList.For(folder.Share))
 		}
 		share := outline.At(folder.Pool.String(), folder.Share)
 		for _, other := range slices.Concat(share.Around(), share.All()) {
@@ -34,5 +34,5 @@ func (req Request) checkFolders(targets []revert.Target) error {
 // errFolderWithoutShare refuses a folder whose share has been deleted, or replaced by an unrelated subvolume.
 func errFolderWithoutShare(t revert.Target) error {
 	return problem.Errorf(problem.CodeShareNotFound, "%s is no longer the subvolume that its snapshots were taken of.", t.Share).
-		Fact("roll back the whole share, or get the folder with btrmesh restore")
+		Fact("roll back the whole share, or restore the folder")
 }

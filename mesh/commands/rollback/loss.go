@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
@@ -152,7 +153,7 @@ func (in rollbackPool) lossesSinceReversal(ctx context.Context, live btrfs.Share
 	}
 	if len(losses) == 0 {
 		return nil, problem.Errorf(problem.CodeSnapshotNotFound,
-			"%s has been restored, but has no later snapshot that could show whether it is still intact.", live.Name).Hint("sudo btrmesh sync")
+			"%s has been restored, but has no later snapshot that could show whether it is still intact.", live.Name).Hint(hint.Sync)
 	}
 	return losses, nil
 }

@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/pools"
@@ -218,13 +218,13 @@ func (r *rollingBack) taskOf(in rollbackPool, share string) (state.Task, error) 
 		for name, live := range in.shares {
 			if live.UUID == t.ShareUUID { // no run has noticed it yet
 				return state.Task{}, problem.Errorf(problem.CodeShareNotFound, "%s has been renamed to %s.", share, name).
-					Hint(shell.Command("btrmesh snapshot list %s", t.Name))
+					Hint(hint.SnapshotList.For(t.Name))
 			}
 		}
 		return t, nil
 	}
 	return state.Task{}, problem.Errorf(problem.CodeSnapshotNotFound, "%s is not protected, so it has no snapshots to return to.", share).
-		Hint(shell.Command("sudo btrmesh protect %s", share))
+		Hint(hint.Protect.For(share))
 }
 
 // planShare adds the work for one share. It reports whether that includes the subvolumes inside the share.

@@ -7,9 +7,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
@@ -26,7 +26,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 	switch {
 	case !found:
 		return problem.Errorf(problem.CodeSnapshotNotFound, "%s has no rollback to undo.", subject).
-			Hint(shell.Command("btrmesh snapshot list %s", live.Name))
+			Hint(hint.SnapshotList.For(live.Name))
 	case last.Kind.IsTakeover():
 		return in.refuseUndoOfTakeover(live, last)
 	case last.Kind == model.Undone && last.Finished:
@@ -49,7 +49,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 		case !exists:
 			return problem.Errorf(problem.CodeSnapshotNotFound, "the state of %s before the rollback, snapshot %s, has been deleted.",
 				name, last.Saved).
-				Hint(shell.Command("btrmesh snapshot list %s", live.Name))
+				Hint(hint.SnapshotList.For(live.Name))
 		default:
 			step.Snapshot = saved.Snapshot
 		}
@@ -76,9 +76,9 @@ func (in rollbackPool) refuseUndoOfTakeover(live revert.BoundShare, last model.R
 	e := problem.Errorf(problem.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind)
 	if !in.finder.HasOwn(live.UUID, last.Saved) {
 		return e.Fact("the state before it, snapshot %s, is no longer in this pool", last.Saved).
-			Hint(shell.Command("btrmesh snapshot list %s", live.Name))
+			Hint(hint.SnapshotList.For(live.Name))
 	}
-	return e.Hint(step.RollBack(live.Name, last.Saved).Remark("returns to the state before it").String())
+	return e.Hint(step.RollBack(live.Name, last.Saved).Remark("returns to the state before it"))
 }
 
 // toUndo returns the last reversion of a folder or, for "", the last one anywhere in the share.

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 )
@@ -17,7 +17,7 @@ import (
 func (svc *Service) Acknowledge(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
 		if snapshot != "" {
-			item, err := svc.find(ctx, s, list, snapshot, "acknowledge")
+			item, err := svc.find(ctx, s, list, snapshot, hint.SnapshotAcknowledge)
 			if err != nil {
 				return Change{}, err
 			}
@@ -27,7 +27,7 @@ func (svc *Service) Acknowledge(ctx context.Context, s Subject, snapshot string,
 		if len(alarmed) > 1 {
 			several := problem.Usage("%s has %d alarms. Acknowledge each of them by its snapshot.", s.Name, len(alarmed))
 			for _, item := range alarmed {
-				several = several.Hint(shell.Command("sudo btrmesh snapshot acknowledge %s %s", s.Name, item.Name))
+				several = several.Hint(hint.SnapshotAcknowledge.For(s.Name, item.Name))
 			}
 			return Change{}, several
 		}

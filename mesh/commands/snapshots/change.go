@@ -7,9 +7,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
@@ -56,17 +56,17 @@ func (svc *Service) change(ctx context.Context, s Subject, do func(*pools.Pool, 
 }
 
 // find returns the item of list that given selects among all snapshots of s. If only a target has it, the
-// error suggests running the command verb there.
-func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given, verb string) (catalog.Item, error) {
+// error suggests running command there.
+func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given string, command hint.Hint) (catalog.Item, error) {
 	all, err := svc.list(ctx, s)
 	if err != nil {
 		return catalog.Item{}, err
 	}
-	return svc.findAmong(all.Items, s, list, given, verb)
+	return svc.findAmong(all.Items, s, list, given, command)
 }
 
 // findAmong is like find, for a caller that has listed all snapshots of s.
-func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, given, verb string) (catalog.Item, error) {
+func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, given string, command hint.Hint) (catalog.Item, error) {
 	chosen, err := svc.choose(given, all)
 	if err != nil {
 		return catalog.Item{}, err
@@ -78,7 +78,7 @@ func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, gi
 	holder := svc.Peers.NameOf(held.Holder)
 	return catalog.Item{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
 		chosen.Name, s.Name, holder, held.Pool).
-		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder, verb, held.Replica, chosen.Name))
+		Hint(command.For(held.Replica, chosen.Name).On(holder))
 }
 
 func (svc *Service) newPin(kind model.PinKind, terms PinTerms) (model.Pin, error) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
@@ -27,7 +28,7 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req PinRequest) (Change,
 		return Change{}, err
 	}
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		item, change, err := svc.findWithCopies(ctx, s, list, req.Snapshot, "pin")
+		item, change, err := svc.findWithCopies(ctx, s, list, req.Snapshot, hint.SnapshotPin)
 		if err != nil {
 			return Change{}, err
 		}
@@ -73,7 +74,7 @@ func (svc *Service) placesWithout(s Subject, change Change) (lacking []model.Gap
 // Unpin removes all pins from a snapshot in the pool of s, and those that its parts and copies got together with it.
 func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		item, change, err := svc.findWithCopies(ctx, s, list, snapshot, "unpin")
+		item, change, err := svc.findWithCopies(ctx, s, list, snapshot, hint.SnapshotUnpin)
 		if err != nil {
 			return Change{}, err
 		}
@@ -103,12 +104,14 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 }
 
 // findWithCopies is like find, and also returns a Change that has the snapshot's name and its copies in other places.
-func (svc *Service) findWithCopies(ctx context.Context, s Subject, list []catalog.Item, given, verb string) (catalog.Item, Change, error) {
+func (svc *Service) findWithCopies(
+	ctx context.Context, s Subject, list []catalog.Item, given string, command hint.Hint,
+) (catalog.Item, Change, error) {
 	all, err := svc.list(ctx, s)
 	if err != nil {
 		return catalog.Item{}, Change{}, err
 	}
-	item, err := svc.findAmong(all.Items, s, list, given, verb)
+	item, err := svc.findAmong(all.Items, s, list, given, command)
 	if err != nil {
 		return catalog.Item{}, Change{}, err
 	}

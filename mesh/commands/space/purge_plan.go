@@ -9,9 +9,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
@@ -85,7 +85,7 @@ func (svc *Service) planPurge(ctx context.Context) (Purge, error) {
 	}
 	if len(svc.Operations.Running()) > 0 {
 		plan.Obstacle = problem.Errorf(problem.CodePoolInUse, "a restore or verification is running. Nothing was changed.").
-			Hint("btrmesh status")
+			Hint(hint.Status)
 	}
 	svc.Pools.Decide()
 	for _, view := range svc.Pools.List() {
@@ -242,14 +242,14 @@ func obstacleIn(data btrfs.PrivateData, subjects []subject, reversions catalog.R
 	if len(data.Mounts) > 0 {
 		refusal := problem.Errorf(problem.CodeSnapshotProtected, "a snapshot is mounted at %s. Nothing was changed.", data.Mounts[0])
 		for _, at := range data.Mounts {
-			refusal = refusal.Hint(shell.Command("sudo umount %s", at))
+			refusal = refusal.Hint(hint.Shell("sudo umount %s", at))
 		}
 		return refusal
 	}
 	for _, s := range subjects {
 		if _, isPending := reversions.Pending(s.live.UUID); isPending && s.live.ID != 0 {
 			return problem.Errorf(problem.CodePoolInUse, "%s is half restored and needs its snapshots. Nothing was changed.", s.Name).
-				Hint("btrmesh status")
+				Hint(hint.Status)
 		}
 	}
 	return nil

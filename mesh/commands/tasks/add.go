@@ -15,9 +15,9 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/pools"
@@ -416,7 +416,7 @@ func (svc *Service) choosePool(nt *newTask, all []wire.PoolInfo, given string) (
 		return given, nil
 	case len(candidates) == 0:
 		return "", problem.Errorf(problem.CodeNotGranted, "%s has no pool that %s may write into.", nt.target.Name, svc.Name()).
-			Hint(shell.Command("on %s: sudo btrmesh pool allow POOL %s", nt.target.Name, svc.Name()))
+			Hint(hint.PoolAllow.ForBlank("POOL").For(svc.Name()).On(nt.target.Name))
 	}
 	return "", problem.Usage("%s grants several pools: %s. Choose one with --pool.", nt.target.Name, strings.Join(candidates, ", "))
 }

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/runs"
@@ -215,7 +216,7 @@ func (svc *Service) checkMayStillRun(ctx context.Context, name string, isPlanCur
 	if !isPlanCurrent || !step.Blocked || isReturning {
 		return nil
 	}
-	return problem.Errorf(problem.CodeSyncIncomplete, "%s cannot run: %s.", name, strings.TrimSuffix(step.Reason, ".")).Hint("btrmesh status")
+	return problem.Errorf(problem.CodeSyncIncomplete, "%s cannot run: %s.", name, strings.TrimSuffix(step.Reason, ".")).Hint(hint.Status)
 }
 
 // AwaitHandover waits until the target has the final state of every share in h, and returns h as it is

@@ -136,7 +136,7 @@ func (nt *newTask) checkNoRecoveryPending(all []state.Task) error {
 		if nt.inherits(c) && !slices.ContainsFunc(all, writesIt) {
 			return problem.Errorf(problem.CodeTaskExists, "%s:%s has its copy from before the recovery, which no task continues yet.",
 				nt.target.Name, c.PoolName).
-				Hint(step.Recover().String())
+				Hint(step.Recover())
 		}
 	}
 	return nil

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -72,7 +72,7 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 	}
 	if _, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); running {
 		return catalog.Plan{}, problem.Usage("%s is running and needs its snapshots.", t.Name).
-			Hint(shell.Command("sudo btrmesh task cancel %s", t.Name))
+			Hint(hint.TaskCancel.For(t.Name))
 	}
 	replica, _ := inv.Copy(svc.Inventory.Task(t).Route())
 	if !replica.Ignored.IsZero() { // it counts only as far as a comparison shows
@@ -108,5 +108,5 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 	}
 	return catalog.Plan{}, problem.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
 		Fact("no appliance confirmed an intact copy of its newest state just now").
-		Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, refusal.Snapshot, as))
+		Hint(hint.TaskRestore.For(t.Name).With("--snapshot", refusal.Snapshot).With("--as", as))
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -397,5 +397,5 @@ func (svc *Service) outageOf(t state.Task) error {
 
 func (svc *Service) doesNotAnswer(target certs.ID) error {
 	name := svc.Peers.NameOf(target)
-	return problem.Errorf(problem.CodePeerUnreachable, "%s does not answer.", name).Hint(shell.Command("btrmesh status %s", name))
+	return problem.Errorf(problem.CodePeerUnreachable, "%s does not answer.", name).Hint(hint.Status.For(name))
 }

@@ -10,9 +10,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -88,7 +88,7 @@ func (svc *Service) Rename(ctx context.Context, t state.Task, name string, dry b
 // CheckName validates the name of a task. A leading dot marks temporary holders of snapshots.
 func CheckName(name string) error {
 	if state.CheckTask(name) != nil || strings.HasPrefix(name, ".") {
-		return fail.BadName("a task", name, nil, "--name NAME")
+		return fail.BadName("a task", name, nil, hint.Again("--name", "NAME"))
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func (svc *Service) freeName(ctx context.Context, name string, dry bool) error {
 	case i < 0:
 		return nil
 	case all[i].Phase != task.Archived:
-		return problem.Errorf(problem.CodeTaskExists, "a task called %s already exists.", name).Hint("btrmesh task list")
+		return problem.Errorf(problem.CodeTaskExists, "a task called %s already exists.", name).Hint(hint.TaskList)
 	case dry:
 		return nil
 	default:
@@ -121,7 +121,7 @@ func (svc *Service) rename(ctx context.Context, t state.Task, name string) error
 	placeholder.Quiet.Store(true)
 	if !svc.Runs.Add(placeholder) { // keeps the scheduler from starting a run
 		return problem.Errorf(problem.CodeTaskExists, "%s cannot be renamed while it runs.", t.Name).
-			Hint(shell.Command("sudo btrmesh task run %s --wait", t.Name))
+			Hint(hint.TaskRun.For(t.Name).Switch("--wait"))
 	}
 	defer svc.WakeUp()
 	defer svc.Runs.Remove(placeholder)

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/pools"
@@ -67,7 +67,7 @@ func (svc *Service) checkNames(tree *sharetree.Tree, names []string) error {
 	for _, name := range names {
 		if len(sharetree.Select(tree.On(svc.Me), name)) == 0 {
 			return problem.Errorf(problem.CodeShareNotFound, "no share called %.80q has been copied from this appliance.", name).
-				Hint("sudo btrmesh tidy --dry-run")
+				Hint(hint.Tidy.Switch("--dry-run"))
 		}
 	}
 	return nil
@@ -180,8 +180,8 @@ func (j failoverJob) objection(
 	}
 	if isLastCopy && len(j.names) == 0 {
 		return problem.Errorf(problem.CodeSnapshotProtected, "it may have files that exist nowhere else.").
-			Hint(shell.Command("if you have just failed back, on %s: sudo btrmesh sync", home)).
-			Hint(shell.Command("to delete it anyway: sudo btrmesh tidy %s", whole.Operand())), nil
+			Hint(hint.Sync.On(home).Intro("if you have just failed back,")).
+			Hint(hint.Tidy.For(whole.Operand()).Intro("to delete it anyway")), nil
 	}
 	if len(subvolumes) == 0 {
 		return nil, nil
@@ -223,7 +223,7 @@ func checkUnmounted(pool *pools.Pool, subvolumes []btrfs.Share) (reason, err err
 	}
 	e := problem.Errorf(problem.CodeShareInUse, "it is mounted.")
 	if len(points) > 0 {
-		e = e.Hint("sudo umount " + shell.Words(points))
+		e = e.Hint(hint.Shell("sudo umount", points...))
 	}
 	return e, nil
 }
@@ -251,8 +251,8 @@ func (j failoverJob) deleteCarriers(ctx context.Context, result *Result) error {
 		case item.Kept != nil:
 		case item.LastCopy && len(j.names) == 0:
 			item.Kept = problem.Errorf(problem.CodeSnapshotProtected, "it may have files that no other copy has.").
-				Hint("if you have just failed back: sudo btrmesh sync").
-				Hint(shell.Command("to delete it anyway: sudo btrmesh tidy %s", heir.Operand()))
+				Hint(hint.Sync.Intro("if you have just failed back")).
+				Hint(hint.Tidy.For(heir.Operand()).Intro("to delete it anyway"))
 		case !j.dry:
 			deleted, err := j.deleteCopy(ctx, set, false)
 			if err != nil {

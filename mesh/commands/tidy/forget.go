@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/loss"
@@ -70,7 +70,7 @@ func (svc *Service) forgetCopies(
 	})
 	if len(sets) == 0 {
 		return Result{}, problem.Errorf(problem.CodeShareNotFound, "no share called %.80q has been copied from or to this appliance.", name).
-			Hint("btrmesh share list").Hint("btrmesh replica list")
+			Hint(hint.ShareList).Hint(hint.ReplicaList)
 	}
 	if slices.ContainsFunc(sets, func(set copySet) bool { return set[0].Name != sets[0][0].Name }) {
 		var addresses []string
@@ -118,11 +118,11 @@ func checkUnused(tree *sharetree.Tree, r inventory.Replica) error {
 	switch {
 	case isOfShare && link.IsInHandover() && tree.HeirOfCarrier(c) == nil:
 		return problem.Errorf(problem.CodeReplicaNeeded, "%s has handed %s over, and this copy has its last state.", r.From, r.ShareName()).
-			Hint("btrmesh status")
+			Hint(hint.Status)
 	case writer.Phase.Runs() && writer.Kind.OfShare():
 		return problem.Errorf(problem.CodeReplicaNeeded, "%s still copies %s here.", r.From, r.ShareName()).
-			Hint(shell.Command("to stop only this copy, on %s: sudo btrmesh task archive %s", r.From, writer.Name)).
-			Hint(shell.Command("to stop all its copies, on %s: sudo btrmesh share forget %s", r.From, writer.ShareName))
+			Hint(hint.TaskArchive.For(writer.Name).On(r.From).Intro("to stop only this copy,")).
+			Hint(hint.ShareForget.For(writer.ShareName).On(r.From).Intro("to stop all its copies,"))
 	}
 	return nil
 }
@@ -185,14 +185,14 @@ func checkForgettable(s *sharetree.Share) error {
 		if !slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return t.Phase.Runs() }) {
 			return refusal.Fact("no task copies it, so it has only the snapshots that were taken before")
 		}
-		return refusal.Fact("exclude it from its policy instead, and let its snapshots expire").Hint("btrmesh policy list")
+		return refusal.Fact("exclude it from its policy instead, and let its snapshots expire").Hint(hint.PolicyList)
 	}
 	isMoving := func(part *sharetree.Share) bool {
 		return shares.MayBeFrozen(part.Role) || part.Role == shares.Superseded
 	}
 	if slices.ContainsFunc(s.WithParts(), isMoving) && !s.IsArchived() {
 		return problem.Errorf(problem.CodeShareInUse, "%s takes part in a failover.", s.Name).
-			Hint("btrmesh status").Hint("once it has ended: sudo btrmesh tidy")
+			Hint(hint.Status).Hint(hint.Tidy.Intro("once it has ended"))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
@@ -49,7 +50,7 @@ func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *o
 	}
 	if vaultpool.IsDamage(err) { // the check that this has started marks the snapshots
 		return result, problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: vault %s has lost some of its data.", r.Address, v.Name()).
-			Fact("%s", err).Hint(shell.Command("sudo btrmesh vault check %s", v.Name()))
+			Fact("%s", err).Hint(hint.VaultCheck.For(v.Name()))
 	}
 	if err != nil {
 		return result, svc.explain(r, err)

@@ -16,6 +16,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -99,7 +100,7 @@ func (svc *Service) Running(r inventory.Replica) *operation.Handle[*Result] {
 func jobFor(r inventory.Replica, m mode) operation.Job {
 	j := operation.Job{
 		Kind: "verify", Subject: r.Address, Description: "the verification of " + r.Address,
-		CancelHint: shell.Command("sudo btrmesh replica verify %s --cancel", r.Address),
+		CancelHint: hint.ReplicaVerify.For(r.Address).Switch("--cancel"),
 	}
 	switch m {
 	case compareOnly, repairUnreadable:
@@ -156,9 +157,9 @@ func knownDamage(r inventory.Replica, s model.Snapshot) error {
 		e = e.Fact("%s", file)
 	}
 	if r.Pool.IsVault() {
-		return e.Hint(shell.Command("sudo btrmesh task run %s --wait", r.Newest().Task))
+		return e.Hint(hint.TaskRun.For(r.Newest().Task).Switch("--wait"))
 	}
-	return e.Hint(shell.Command("sudo btrmesh replica repair %s", r.Address))
+	return e.Hint(hint.ReplicaRepair.For(r.Address))
 }
 
 // checkUnmodified checks that each snapshot is read-only and unchanged since it was received. Only a
@@ -179,9 +180,9 @@ func checkUnmodified(r inventory.Replica) (*Result, error) {
 }
 
 // fullRunHint returns the command that sends the replica again in full.
-func fullRunHint(r inventory.Replica) string {
+func fullRunHint(r inventory.Replica) hint.Hint {
 	newest := r.Newest()
-	return shell.Command("on %s: sudo btrmesh task run %s --full", newest.SourceName, newest.Task)
+	return hint.TaskRun.For(newest.Task).Switch("--full").On(newest.SourceName)
 }
 
 // compare compares the newest snapshot of a replica with the source and records the differences.
@@ -347,7 +348,8 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 	newest := r.Newest()
 	writer, _ := svc.Inventory.Current().Writer(r.Route())
 	isRelayed := writer.Kind == lifecycle.Relay
-	var found, fault, hints, fileHints []string
+	var found, fault []string
+	var hints, fileHints hint.List
 	at := map[digest.What]bool{}
 	for i, d := range all {
 		at[d.What] = true
@@ -356,26 +358,26 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 		}
 		if d.What == digest.DamagedThere && !isRelayed && len(fileHints) < maxFileHints {
 			file := shell.EscapePath(r.ShareName() + "/" + d.Path)
-			fileHints = append(fileHints, shell.Command("on %s: sudo btrmesh file restore %s --overwrite", r.From, file))
+			fileHints = append(fileHints, hint.FileRestore.For(file).Switch("--overwrite").On(r.From))
 		}
 	}
 	if repairErr != nil { // among the file names, because it may contain one
 		found = append(found, "the repair failed: "+repairErr.Error())
 	}
 	if suggestRepair {
-		hints = append(hints, shell.Command("sudo btrmesh replica repair %s", r.Address))
+		hints = append(hints, hint.ReplicaRepair.For(r.Address))
 	}
 	if at[digest.DamagedHere] {
 		fault = append(fault, fmt.Sprintf("the replica is damaged in pool %s on this appliance", r.Pool.Name))
-		hints = append(hints, shell.Command("sudo btrfs scrub start %s", r.Pool.Path))
+		hints = append(hints, hint.Shell("sudo btrfs scrub start %s", r.Pool.Path))
 	}
 	switch {
 	case at[digest.DamagedThere] && isRelayed:
 		fault = append(fault, "the replica that "+r.From+" relays is damaged on its disks")
-		hints = append(hints, shell.Command("on %s: sudo btrmesh replica repair %s", r.From, writer.ShareName))
+		hints = append(hints, hint.ReplicaRepair.For(writer.ShareName).On(r.From))
 	case at[digest.DamagedThere]:
 		fault = append(fault, "the source is damaged on the disks of "+newest.SourceName)
-		hints = append(hints, shell.Command("on %s: sudo btrmesh task restore %s --as %s-restored", r.From, newest.Task, r.Share))
+		hints = append(hints, hint.TaskRestore.For(newest.Task).With("--as", r.Share+"-restored").On(r.From))
 	default: // a full run cannot read a damaged source
 		hints = append(hints, fullRunHint(r))
 	}
@@ -383,7 +385,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 	if len(all) >= maxDifferences {
 		count = "at least " + count
 	}
-	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, hints, fileHints)
+	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, append(hints, fileHints...))
 }
 
 // record stores the result of a comparison. A file that only the source cannot

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/caller"
 	"btrmesh/internal/problem"
 )
@@ -106,8 +107,7 @@ func (o *Operation) redact() {
 	}
 	args := maps.Clone(o.Error.Args)
 	args["found"] = hidden
-	delete(args, "file_hints")
-	o.Error = problem.Explain(o.Error.Code, args)
+	o.Error = problem.Explain(o.Error.Code, args).Hint(o.Error.Added().Without(hint.FileRestore)...)
 }
 
 // WithFileNames returns r with the file that it failed at, if the request of ctx comes from an administrator.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/internal/bandwidth"
+	"btrmesh/internal/hint"
 )
 
 // The states of an appliance.
@@ -61,7 +62,7 @@ type Appliance struct {
 	MayWrite   []PoolUse `json:"may_write,omitempty"`   // local pools granted to it; empty if Self
 	MayReceive []PoolUse `json:"may_receive,omitempty"` // its pools that are granted to us
 
-	AddTasks            []string        `json:"add_tasks,omitempty"`              // commands that recreate its tasks to us on a replacement
+	AddTasks            hint.List       `json:"add_tasks,omitempty"`              // commands that recreate its tasks to us on a replacement
 	Lanes               string          `json:"lanes,omitempty"`                  // auto, quic or tcp; empty if Self
 	LimitBytesPerSecond *int64          `json:"limit_bytes_per_second,omitempty"` // total for all runs to it; nil: unlimited
 	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"`             // when the limit applies

@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/hint"
+)
 
 // Cause is one problem together with everything that it affects. It stands for one or more warnings.
 type Cause struct {
@@ -10,7 +14,7 @@ type Cause struct {
 	Since        time.Time `json:"since,omitzero"`         // when this appliance noticed it
 	Text         string    `json:"text"`                   // names at most a few of the shares
 	Shares       []string  `json:"shares,omitempty"`       // the names of all affected shares and nested subvolumes, sorted
-	Hints        []string  `json:"hints,omitempty"`        // without duplicates
+	Hints        hint.List `json:"hints,omitempty"`        // without duplicates
 	CanWait      bool      `json:"can_wait,omitempty"`     // true of all its warnings
 	Urgent       bool      `json:"urgent,omitempty"`       // it alerts at once, whatever its level
 	Expected     bool      `json:"expected,omitempty"`     // first copies are progressing; it sends no alert
@@ -73,7 +77,7 @@ type Scope struct {
 
 	// These replace Text and Hints in a cause with several warnings or shares, unless they are empty.
 	Summary     string // names no share and has no full stop
-	CommonHints []string
+	CommonHints hint.List
 
 	Alarm       *Alarm  // of a mass change
 	OtherAlarms []Alarm // that further places have raised about it
@@ -98,8 +102,8 @@ type Scope struct {
 
 // FolderHint is the command that rolls back only the folder of a mass change. The zero value means none.
 type FolderHint struct {
-	Hint     string
-	Precedes []string // the hints that roll back whole shares
+	Hint     hint.Hint
+	Precedes hint.List // the hints that roll back whole shares
 }
 
 // ID returns the identity that c has as a cause.

@@ -1,5 +1,7 @@
 package control
 
+import "btrmesh/internal/hint"
+
 // The settings of a replica's guard that are not a percentage.
 const (
 	GuardDefault  = "default"  // that of its grant
@@ -30,11 +32,11 @@ type GuardChange struct {
 
 // Routine is the owner's answer that a share's mass changes are normal.
 type Routine struct {
-	Share string `json:"share"`
-	Files int64  `json:"files"` // the largest loss that raises no alarm without evidence of an attack
-	Undo  string `json:"undo"`  // the command that withdraws the answer
+	Share string    `json:"share"`
+	Files int64     `json:"files"` // the largest loss that raises no alarm without evidence of an attack
+	Undo  hint.Hint `json:"undo"`  // the command that withdraws the answer
 
-	Next []string `json:"next,omitempty"` // the commands for the targets that have yet to get the same answer
+	Next hint.List `json:"next,omitempty"` // the commands for the targets that have yet to get the same answer
 }
 
 // Acknowledge ends the mass-change alarms that this appliance has raised, and its own warnings about those

@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/hint"
+)
 
 // HistoryChange is what a command changes and deletes. Its dry run and its result have the same one.
 type HistoryChange struct {
@@ -64,8 +68,8 @@ type SettingsChange struct {
 
 	ReducesRetention bool `json:"reduces_retention,omitempty"` // of the copy or of the snapshots beside the share
 
-	Kept []string `json:"kept,omitempty"` // the settings that do not follow the policy, because that would cost history
-	Hint string   `json:"hint,omitempty"` // the command that makes them follow it
+	Kept []string  `json:"kept,omitempty"` // the settings that do not follow the policy, because that would cost history
+	Hint hint.Hint `json:"hint,omitzero"`  // the command that makes them follow it
 }
 
 // Exception has the settings of one copy that do not come from its policy. For those of a whole place, it has no Share, Pool or Task.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 )
 
 // Reason says why an appliance was removed.
@@ -94,10 +94,10 @@ func (h HeldRemoval) Condition() Condition {
 		"%s wants to remove %d of %s: %s. The removal is on hold until you decide.",
 		h.By, len(h.Subjects), quantity.Count(h.Members, "appliance"), strings.Join(h.Subjects, ", "))}
 	for _, name := range h.Subjects[:min(len(h.Subjects), 4)] { // keep the list of hints short
-		w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance keep %s  # reject", name),
-			shell.Command("sudo btrmesh appliance remove %s  # approve", name))
+		w.Hints = append(w.Hints, hint.ApplianceKeep.For(name).Remark("reject"),
+			hint.ApplianceRemove.For(name).Remark("approve"))
 	}
-	w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance remove %s  # if %s is compromised", h.By, h.By))
+	w.Hints = append(w.Hints, hint.ApplianceRemove.For(h.By).Remark("if "+h.By+" is compromised"))
 	return w
 }
 
@@ -124,6 +124,6 @@ func (d Duplicate) Condition() Condition {
 	}
 	return Condition{
 		Code: "appliance.duplicate", Subject: d.Appliance, Level: Degraded, Text: text + ".",
-		Hints: []string{shell.Command("on %s: btrmesh status", d.Appliance)},
+		Hints: hint.List{hint.Status.On(d.Appliance)},
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -61,7 +62,7 @@ type ShareOperation struct {
 	Peer     string        `json:"peer,omitempty"` // the other appliance
 	Shares   []ShareChange `json:"shares,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"`
-	Next     []string      `json:"next,omitempty"`    // commands that may follow
+	Next     hint.List     `json:"next,omitempty"`    // commands that may follow
 	Offered  []string      `json:"offered,omitempty"` // small shares that a rollback with BeforeAlarm includes only by name
 
 	PeerOffline bool `json:"peer_offline,omitempty"` // a failover could not reach Peer

@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/hint"
+)
 
 // DiskMove describes how the shares that the owner has copied to a new disk continue their history.
 type DiskMove struct {
@@ -22,9 +26,9 @@ func (m DiskMove) LeftOut() (names []string) {
 
 // CopiedShare is a share, or a nested subvolume, that was on the former disk.
 type CopiedShare struct {
-	Share   string `json:"share"`
-	Problem string `json:"problem,omitempty"` // why it does not continue
-	Hint    string `json:"hint,omitempty"`    // for Problem
+	Share   string    `json:"share"`
+	Problem string    `json:"problem,omitempty"` // why it does not continue
+	Hint    hint.Hint `json:"hint,omitzero"`     // for Problem
 
 	// The copy was compared with the newest snapshot in any place. These are zero if there is none.
 	Snapshot string    `json:"snapshot,omitempty"`

@@ -1,6 +1,9 @@
 package control
 
-import "btrmesh/state/task"
+import (
+	"btrmesh/internal/hint"
+	"btrmesh/state/task"
+)
 
 // Policy is a rule that creates and maintains tasks.
 type Policy struct {
@@ -31,12 +34,12 @@ func (p Policy) WantedCopies() int64 {
 
 // PolicyShare is a share that a policy selects.
 type PolicyShare struct {
-	Share    string   `json:"share"`
-	Pool     string   `json:"pool"`
-	Copies   int64    `json:"copies"`             // confirmed and current
-	Targets  []string `json:"targets"`            // APPLIANCE:POOL
-	Shortage string   `json:"shortage,omitempty"` // why it has too few targets
-	Hint     string   `json:"hint,omitempty"`
+	Share    string    `json:"share"`
+	Pool     string    `json:"pool"`
+	Copies   int64     `json:"copies"`             // confirmed and current
+	Targets  []string  `json:"targets"`            // APPLIANCE:POOL
+	Shortage string    `json:"shortage,omitempty"` // why it has too few targets
+	Hint     hint.Hint `json:"hint,omitzero"`
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
 }

@@ -6,6 +6,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -164,8 +165,8 @@ type RestoredShare struct {
 	HandedOver    bool `json:"handed_over,omitempty"`    // the source has stopped writes and sent its last changes
 
 	Restore  *RestorePlan `json:"restore_plan,omitempty"`
-	Next     []string     `json:"next,omitempty"`
-	CopyHint string       `json:"copy_hint,omitempty"` // the command that gives a promoted share its first task
+	Next     hint.List    `json:"next,omitempty"`
+	CopyHint hint.Hint    `json:"copy_hint,omitzero"` // the command that gives a promoted share its first task
 }
 
 // Conflicts lists the files of a share that changed since the newest common snapshot. Files may be truncated;
@@ -206,8 +207,8 @@ type Operation struct {
 
 	Restore *RestorePlan `json:"restore_plan,omitempty"` // at the end of a restore of shares
 	// WarningList has the warnings that Warning joins. Only restores and recoveries set it.
-	WarningList []string `json:"warning_list,omitempty"`
-	Next        []string `json:"next,omitempty"`
+	WarningList []string  `json:"warning_list,omitempty"`
+	Next        hint.List `json:"next,omitempty"`
 	// ReplicationWaits is set at the end of a recovery if a place of its shares cannot be written. A warning names it.
 	ReplicationWaits bool `json:"replication_waits,omitempty"`
 }

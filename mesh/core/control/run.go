@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/state/task"
@@ -108,7 +109,7 @@ type RunStarted struct {
 	AskedAt time.Time `json:"asked_at,omitzero"` // the first run with AsOf at or after this time satisfies the request
 	Already bool      `json:"already,omitempty"`
 	Waiting string    `json:"waiting,omitempty"`
-	Cure    string    `json:"cure,omitempty"` // a command
+	Cure    hint.Hint `json:"cure,omitzero"` // a command
 	// Nested lists the runs of the nested subvolumes.
 	Nested []RunStarted `json:"nested,omitempty"`
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/step"
+	"btrmesh/internal/hint"
 )
 
 // ShareOverview describes a subvolume of this appliance, or a replica that it holds. The facts about other
@@ -29,7 +29,7 @@ type ShareOverview struct {
 
 	Rollback *LastRollback `json:"rollback,omitempty"`
 
-	Moves []step.Step `json:"-"` // the handovers, failovers and failbacks that the web UI offers
+	Moves hint.List `json:"-"` // the handovers, failovers and failbacks that the web UI offers
 }
 
 // LastRollback is a rollback that can be undone, or a change in place that has not finished.

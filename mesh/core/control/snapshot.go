@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 )
 
 // Snapshot is one state of a share, with the places that keep it.
@@ -121,15 +122,15 @@ type DeleteSnapshots struct {
 
 // SnapshotChange is the response to a request that creates, pins, unpins or deletes snapshots.
 type SnapshotChange struct {
-	Share     string   `json:"share"`
-	Appliance string   `json:"appliance"`
-	Snapshots []string `json:"snapshots"`
-	Unchanged bool     `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
-	Pin       *Pin     `json:"pin,omitempty"`
-	Warnings  []string `json:"warnings,omitempty"`
-	Hints     []string `json:"hints,omitempty"` // commands that pin or unpin the snapshot on the targets too
-	Plan      *Plan    `json:"plan,omitempty"`
-	PinnedIn  []string `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
+	Share     string    `json:"share"`
+	Appliance string    `json:"appliance"`
+	Snapshots []string  `json:"snapshots"`
+	Unchanged bool      `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
+	Pin       *Pin      `json:"pin,omitempty"`
+	Warnings  []string  `json:"warnings,omitempty"`
+	Hints     hint.List `json:"hints,omitempty"` // commands that pin or unpin the snapshot on the targets too
+	Plan      *Plan     `json:"plan,omitempty"`
+	PinnedIn  []string  `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
 
 	History *HistoryChange `json:"history,omitempty"` // of a deletion
 }

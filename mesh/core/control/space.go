@@ -3,6 +3,7 @@ package control
 import (
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -92,12 +93,12 @@ type SpaceHold struct {
 
 // SpaceOption is a deletion that frees space.
 type SpaceOption struct {
-	Action     string `json:"action"`             // delete_old, delete_pinned, delete_replica or delete_share
-	Snapshot   string `json:"snapshot,omitempty"` // the oldest one that stays, or the pinned one
-	Snapshots  int64  `json:"snapshots"`          // that it deletes
-	FreesBytes int64  `json:"frees_bytes"`
-	Text       string `json:"text"`
-	Command    string `json:"command"` // to run on the appliance of the pool
+	Action     string    `json:"action"`             // delete_old, delete_pinned, delete_replica or delete_share
+	Snapshot   string    `json:"snapshot,omitempty"` // the oldest one that stays, or the pinned one
+	Snapshots  int64     `json:"snapshots"`          // that it deletes
+	FreesBytes int64     `json:"frees_bytes"`
+	Text       string    `json:"text"`
+	Command    hint.Hint `json:"command"` // to run on the appliance of the pool
 
 	// The web UI words the option from these.
 	Subject string    `json:"-"` // the Name of its SpaceUse
@@ -142,6 +143,6 @@ type PurgeLoss struct {
 
 // ReadOnlyShare is a share that was handed over, and that a purge leaves read-only.
 type ReadOnlyShare struct {
-	Share   string `json:"share"`
-	Command string `json:"command,omitempty"` // makes it writable; empty if it is not mounted
+	Share   string    `json:"share"`
+	Command hint.Hint `json:"command,omitzero"` // makes it writable; empty if it is not mounted
 }

@@ -3,6 +3,7 @@ package control
 import (
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -84,7 +85,7 @@ type Condition struct {
 	Since   time.Time `json:"since,omitzero"`    // when this appliance noticed it
 	CanWait bool      `json:"can_wait,omitempty"`
 	Text    string    `json:"text"`
-	Hints   []string  `json:"hints,omitempty"`
+	Hints   hint.List `json:"hints,omitempty"`
 	Scope   Scope     `json:"-"` // known only inside the daemon
 }
 
@@ -115,11 +116,11 @@ const (
 
 // Check is the result of one doctor check.
 type Check struct {
-	Appliance string   `json:"appliance,omitempty"` // where it ran; empty: this appliance
-	Name      string   `json:"check"`               // such as reach, pools or clock; not unique
-	Result    string   `json:"result"`
-	Text      string   `json:"text,omitempty"`
-	Fixes     []string `json:"fixes,omitempty"` // commands
+	Appliance string    `json:"appliance,omitempty"` // where it ran; empty: this appliance
+	Name      string    `json:"check"`               // such as reach, pools or clock; not unique
+	Result    string    `json:"result"`
+	Text      string    `json:"text,omitempty"`
+	Fixes     hint.List `json:"fixes,omitempty"` // commands
 }
 
 // DoctorRequest runs all checks, or those listed in Only. If Appliance is set, checks of peers cover only that

@@ -1,6 +1,9 @@
 package control
 
-import "btrmesh/internal/problem"
+import (
+	"btrmesh/internal/hint"
+	"btrmesh/internal/problem"
+)
 
 // SyncShares runs the tasks of shares and of their nested subvolumes now. Without Shares it runs all enabled tasks.
 // Closing the connection ends the reports but not the runs.
@@ -31,8 +34,8 @@ type Sync struct {
 
 	Idle []string `json:"idle,omitempty"` // the local disks that SyncShares.To names, once they can be unmounted
 
-	Warnings []string `json:"warnings,omitempty"` // about a mass change, or mounts that do not show the copied shares
-	Next     []string `json:"next,omitempty"`     // the commands that correct those
+	Warnings []string  `json:"warnings,omitempty"` // about a mass change, or mounts that do not show the copied shares
+	Next     hint.List `json:"next,omitempty"`     // the commands that correct those
 }
 
 // SyncCopy is the outcome for one share in one place.

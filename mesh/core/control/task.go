@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/state/task"
 )
 
@@ -50,7 +51,7 @@ type Task struct {
 	State          State      `json:"state"`
 	Reason         string     `json:"reason,omitempty"`          // explains State without repeating it
 	Code           string     `json:"code,omitempty"`            // error code of a failed last run, such as no_space
-	Hints          []string   `json:"hints,omitempty"`           // suggested fixes for that error
+	Hints          hint.List  `json:"hints,omitempty"`           // suggested fixes for that error
 	NextAt         time.Time  `json:"next_at,omitzero"`          // next run or retry; zero while waiting for an event
 	Last           *Run       `json:"last,omitempty"`            // newest run that ended
 	Progress       *Run       `json:"progress,omitempty"`        // the active run
@@ -86,11 +87,11 @@ type Task struct {
 
 // TaskFailure is a failed run that no successful one has followed.
 type TaskFailure struct {
-	Run    uint64   `json:"run"`
-	State  State    `json:"state"` // failed, refused or late
-	Reason string   `json:"reason"`
-	Code   string   `json:"code,omitempty"`
-	Hints  []string `json:"hints,omitempty"`
+	Run    uint64    `json:"run"`
+	State  State     `json:"state"` // failed, refused or late
+	Reason string    `json:"reason"`
+	Code   string    `json:"code,omitempty"`
+	Hints  hint.List `json:"hints,omitempty"`
 }
 
 // MeshTask is a task as reported by another appliance.

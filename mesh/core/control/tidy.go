@@ -1,5 +1,7 @@
 package control
 
+import "btrmesh/internal/hint"
+
 // Tidy deletes what ended failovers have left on this appliance.
 type Tidy struct {
 	// Shares limits it to these. A named share is deleted even if it may have files that exist nowhere else.
@@ -34,8 +36,8 @@ type Leftover struct {
 	// LeftOutElsewhere names patterns of the remaining copies, if each of those may lack files that this one has.
 	LeftOutElsewhere string `json:"left_out_elsewhere,omitempty"`
 
-	Reason string   `json:"reason,omitempty"` // why it is kept
-	Hints  []string `json:"hints,omitempty"`
+	Reason string    `json:"reason,omitempty"` // why it is kept
+	Hints  hint.List `json:"hints,omitempty"`
 }
 
 // Tidied is the response to Tidy and Forget.
@@ -45,7 +47,7 @@ type Tidied struct {
 	Tasks     []string   `json:"tasks,omitempty"`    // that are archived
 	Deleted   []Leftover `json:"deleted"`
 	Kept      []Leftover `json:"kept"`
-	Next      []string   `json:"next,omitempty"` // the same job on other appliances
+	Next      hint.List  `json:"next,omitempty"` // the same job on other appliances
 	Plan      *Plan      `json:"plan,omitempty"`
 
 	History *HistoryChange `json:"history,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 )
 
 // StateDamaged returns a state.damaged event.
@@ -28,7 +29,7 @@ func PoolMounted(pool, path string) Event {
 }
 
 // PoolGone returns a pool.gone event.
-func PoolGone(pool, path, state, problem string, hints []string) Event {
+func PoolGone(pool, path, state, problem string, hints hint.List) Event {
 	return newEvent(slog.LevelWarn, "pool.gone", "pool unavailable",
 		"pool", pool, "path", path, "state", state, "err", problem, "hints", hints)
 }

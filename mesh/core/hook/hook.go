@@ -19,8 +19,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/seq"
 )
 
 // Moment is the point at which a hook runs. It is the prefix of the hook's file name.
@@ -53,8 +54,8 @@ const DefaultTimeout = time.Minute
 type Error struct {
 	Hook string // path of the hook
 	Err  error
-	Said string // last line of its output
-	Cure string // suggested command to diagnose or fix the failure
+	Said string    // last line of its output
+	Cure hint.Hint // suggested command to diagnose or fix the failure
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("hook %s: %v", e.Hook, e.Err) }
@@ -131,7 +132,7 @@ func (s Set) Idle() (names []string) {
 func (s Set) run(ctx context.Context, path string, environment []string) error {
 	for _, own := range []string{s.Dir, path} {
 		if err := checkRootOnly(own); err != nil {
-			return &Error{Hook: path, Err: err, Cure: "sudo chown root " + own + " && sudo chmod go-w " + own}
+			return &Error{Hook: path, Err: err, Cure: hint.Shell("sudo chown root %s && sudo chmod go-w %[1]s", own)}
 		}
 	}
 	limit := cmp.Or(s.Timeout, DefaultTimeout)
@@ -142,7 +143,7 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 		return nil
 	}
 	if errors.Is(err, errNotKilled) {
-		return &Error{Hook: path, Err: err, Cure: "sudo btrmesh doctor --only privileges"}
+		return &Error{Hook: path, Err: err, Cure: hint.Doctor.With("--only", "privileges")}
 	}
 	if os.Getenv("INVOCATION_ID") != "" && suggestsSandbox(err, output) {
 		err = fmt.Errorf("%w (the service's sandbox may be the cause; see reference/hooks.md in the manual)", err)
@@ -150,25 +151,20 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 	if container.IsInside() && errors.Is(err, fs.ErrNotExist) { // the hook exists, so its interpreter is missing
 		return &Error{Hook: path, Err: errNoShell}
 	}
-	hint := commandFor(path, environment)
+	fix := commandFor(path, environment)
 	if errors.Is(err, fs.ErrPermission) {
-		hint = "sudo chmod +x " + path
+		fix = hint.Shell("sudo chmod +x", path)
 	}
-	return &Error{Hook: path, Err: err, Said: lastLine(string(output)), Cure: hint}
+	return &Error{Hook: path, Err: err, Said: lastLine(string(output)), Cure: fix}
 }
 
 // commandFor returns the command that runs a hook by hand. Most hooks do nothing unless they are told their share.
-func commandFor(path string, environment []string) string {
+func commandFor(path string, environment []string) hint.Hint {
 	if !slices.ContainsFunc(environment, func(v string) bool { return strings.HasPrefix(v, "BTRMESH_SHARE=") }) {
-		return shell.Command("sudo %s", path)
+		return hint.Shell("sudo", path)
 	}
-	words := []string{"sudo", "env"}
-	for _, variable := range environment {
-		if name, value, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "BTRMESH_") {
-			words = append(words, name+"="+shell.Quote(value))
-		}
-	}
-	return strings.Join(append(words, shell.Operand(path)), " ")
+	variables := seq.Filter(environment, func(v string) bool { return strings.HasPrefix(v, "BTRMESH_") })
+	return hint.Shell("sudo env", variables...).For(path)
 }
 
 var errNoShell = errors.New("the container has no shell or libraries, so a hook must be a statically linked program")

@@ -85,7 +85,7 @@ func TestRun_HintRepeatsTheFailure(t *testing.T) {
 	if !ok {
 		t.Fatal("the hook did not fail")
 	}
-	pasted := exec.Command("sh", "-c", strings.TrimPrefix(failed.Cure, "sudo "))
+	pasted := exec.Command("sh", "-c", strings.TrimPrefix(failed.Cure.String(), "sudo "))
 	if err := pasted.Run(); pasted.ProcessState.ExitCode() != 7 {
 		t.Errorf("%s: %v", failed.Cure, err)
 	}
@@ -96,7 +96,7 @@ func TestRun_ReportsFailure(t *testing.T) {
 	write(t, s.Dir, "before-snapshot-a", `echo "no"; echo "the database is gone" >&2; exit 3`, 0o755)
 	write(t, s.Dir, "before-snapshot-b", `touch `+out, 0o755)
 	failed, ok := errors.AsType[*hook.Error](s.Run(t.Context(), hook.BeforeSnapshot, nil))
-	if !ok || failed.Said != "the database is gone" || failed.Cure != "sudo "+failed.Hook ||
+	if !ok || failed.Said != "the database is gone" || failed.Cure.String() != "sudo "+failed.Hook ||
 		!strings.Contains(failed.Error(), "before-snapshot-a: exit status 3") {
 		t.Errorf("error %+v", failed)
 	}
@@ -107,7 +107,7 @@ func TestRun_ReportsFailure(t *testing.T) {
 		t.Fatal(err)
 	}
 	failed, ok = errors.AsType[*hook.Error](s.Run(t.Context(), hook.BeforeSnapshot, nil))
-	if !ok || failed.Cure != "sudo chmod +x "+failed.Hook {
+	if !ok || failed.Cure.String() != "sudo chmod +x "+failed.Hook {
 		t.Errorf("error %+v", failed)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/runs"
 )
 
@@ -15,8 +16,12 @@ type Job struct {
 	Kind        string
 	Subject     string // at most one operation runs on a subject
 	Description string // for users; names the main parameters
-	CancelHint  string
+	CancelHint  hint.Hint
 	Options     any // comparable; the parameters that Description omits
+}
+
+func (j Job) isSameAs(other Job) bool {
+	return j.Kind == other.Kind && j.Subject == other.Subject && j.Description == other.Description && j.Options == other.Options
 }
 
 // Work does a job. Its result may accompany an error.
@@ -95,7 +100,7 @@ func Start[R any](ctx context.Context, s *Set, job Job, work Work[R]) (*Handle[R
 		s.mu.Unlock()
 		same, hasSameResult := latest.(*Handle[R])
 		staysLimited := IsUnlimited(ctx) && !latest.operation().unlimited
-		if latest.operation().job != job || !hasSameResult || staysLimited {
+		if !latest.operation().job.isSameAs(job) || !hasSameResult || staysLimited {
 			return nil, latest.operation().refusal()
 		}
 		return same, nil

@@ -3,22 +3,21 @@ package pools
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 )
 
 // degraded returns a hint for mounting a pool with a missing disk.
-func (v View) degraded() string {
-	return "if that fails because a disk is missing: " + strings.Replace(v.Mount, "mount ", "mount -o degraded ", 1)
+func (v View) degraded() hint.Hint {
+	return hint.Shell("sudo mount -o degraded", v.Mount.Operands()...).Intro("if that fails because a disk is missing")
 }
 
 // ListFromDisk returns the command that lists the pool's replicas without the daemon.
-func (v View) ListFromDisk() string {
-	return shell.Command("sudo btrmesh replica list --from-disk %s", v.Path)
+func (v View) ListFromDisk() hint.Hint {
+	return hint.ReplicaList.AsRoot().With("--from-disk", v.Path)
 }
 
 // PartlyMounted explains why a pool that is the mount of one subvolume has no shares.
@@ -44,10 +43,10 @@ func (p *Set) advise(views []View, meant []Meant) {
 	}
 }
 
-func adoptCommand(v View) string { return step.Adopt(v.Name).String() }
+func adoptCommand(v View) hint.Hint { return step.Adopt(v.Name) }
 
 // mountCommand returns the command that mounts the pool, using its fstab entry if there is one.
-func (f Facts) mountCommand(v View) string {
+func (f Facts) mountCommand(v View) hint.Hint {
 	device, path := "DEVICE", "DIRECTORY"
 	if v.Path != "" {
 		path = v.Path
@@ -56,28 +55,31 @@ func (f Facts) mountCommand(v View) string {
 		device = "UUID=" + v.UUID.String()
 	}
 	if slices.Contains(f.Fstab, v.Path) {
-		return shell.Command("sudo mount %s", path)
+		return hint.Shell("sudo mount %s", path)
 	}
-	return shell.Command("sudo mount %s %s", device, path)
+	return hint.Shell("sudo mount %s %s", device, path)
 }
 
 // mountWhole returns a hint for mounting the whole of a partly mounted pool.
-func (f Facts) mountWhole(v View) string {
-	path, before := v.Path, "mount the original subvolume, such as the top level: "
+func (f Facts) mountWhole(v View) hint.Hint {
+	const intro = "mount the original subvolume, such as the top level"
 	switch {
 	case len(f.Want) == 0:
-		return before + mountTop(v.UUID, "DIRECTORY")
+		return mountTop(v.UUID, "DIRECTORY").Intro(intro)
 	case slices.Contains(f.Fstab, v.Path):
-		return shell.Command("sudo umount %s && ", path) + v.Mount
+		return v.mountAgain()
 	}
-	return before + v.RemountTop()
+	return v.RemountTop().Intro(intro)
 }
 
 // RemountTop returns the command that mounts the top level of the btrfs at v.Path in place of a subvolume.
-func (v View) RemountTop() string {
-	return shell.Command("sudo umount %s && ", v.Path) + mountTop(v.There.UUID, v.Path)
+func (v View) RemountTop() hint.Hint {
+	return hint.Shell("sudo umount", v.Path).Then(mountTop(v.There.UUID, v.Path))
 }
 
-func mountTop(id btrfs.UUID, path string) string {
-	return shell.Command("sudo mount -o subvolid=5 UUID=%s %s", id.String(), path)
+func mountTop(id btrfs.UUID, path string) hint.Hint {
+	return hint.Shell("sudo mount -o subvolid=5 UUID=%s %s", id.String(), path)
 }
+
+// mountAgain returns the hint that replaces what is mounted at the path of v with its pool.
+func (v View) mountAgain() hint.Hint { return hint.Shell("sudo umount", v.Path).Then(v.Mount) }

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/stall"
 )
 
@@ -47,7 +47,7 @@ func (p *Set) markSilent(views []View) {
 
 // stalled returns v marked as unusable because of stall.ErrLate or stall.ErrSilent.
 func (v View) stalled(why error) View {
-	v = v.Failed(why.Error(), "sudo dmesg | tail", shell.Command("if it is frozen: sudo fsfreeze --unfreeze %s", v.Path))
+	v = v.Failed(why.Error(), hint.Shell("sudo dmesg | tail"), hint.Shell("sudo fsfreeze --unfreeze %s", v.Path).Intro("if it is frozen"))
 	v.Stall = why
 	return v
 }

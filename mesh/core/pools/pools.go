@@ -21,6 +21,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -51,7 +52,7 @@ type Set struct {
 	Forgotten func() []string // lists the pools that are left out while they are unplugged; may be nil
 	// Advise returns all hints for a pool whose disk is not mounted. instead is the disk that can take its place, or zero.
 	// Advise may be nil.
-	Advise func(missing, instead View) []string
+	Advise func(missing, instead View) hint.List
 
 	Me       string // ID of this appliance
 	StateDir string // directory of the appliance's key
@@ -219,7 +220,7 @@ func (p *Set) Of(id btrfs.UUID, name string) View {
 	})
 	if i < 0 {
 		v := View{Place: Place{Name: name}, UUID: id}
-		return v.Absent("its file system, "+id.String()+", is not a local pool", "btrmesh pool list")
+		return v.Absent("its file system, "+id.String()+", is not a local pool", hint.PoolList)
 	}
 	return list[i]
 }
@@ -232,7 +233,7 @@ func (p *Set) Displaced(id btrfs.UUID, v View) (View, bool) {
 		return View{}, false
 	}
 	adopt := step.Adopt(v.Name).AsLastResort().Remark("uses that disk instead")
-	return expected.Absent("the disk at "+v.Path+" has its name, but is another one", adopt.String()), true
+	return expected.Absent("the disk at "+v.Path+" has its name, but is another one", adopt), true
 }
 
 // All iterates over the usable pools in name order. Each pool is open only during its iteration.

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -22,9 +23,9 @@ type View struct {
 	Place
 	UUID    btrfs.UUID // zero as long as it is not known
 	State   control.PoolState
-	Problem string   // a sentence: why the pool is not open; "" when it is
-	Hints   []string // suggested fixes for Problem
-	Mount   string   // the command that mounts it
+	Problem string    // a sentence: why the pool is not open; "" when it is
+	Hints   hint.List // suggested fixes for Problem
+	Mount   hint.Hint // the command that mounts it
 
 	There btrfs.Mount // the mount at Path, which may be a different file system
 
@@ -166,10 +167,10 @@ func rankOf(preferences ...bool) (rank int) {
 func (v View) duplicateOf(pool string, m btrfs.Mount) View {
 	v.UUID = btrfs.UUID{} // tasks and grants resolve to the other pool
 	if v.There.Duplicate == m.Duplicate {
-		return v.Failed("it is the same file system as pool "+pool, "list it only once in the configuration or with --pool")
+		return v.Failed("it is the same file system as pool "+pool, hint.Say("list it only once in the configuration or with --pool"))
 	}
 	return v.Failed("it is a clone of pool "+pool+" and has the same UUID",
-		shell.Command("to give it its own: sudo umount %s && sudo btrfstune -u DEVICE", v.Path))
+		hint.Shell("sudo umount %s && sudo btrfstune -u DEVICE", v.Path).Intro("to give it its own"))
 }
 
 // discover finds the pools where none is configured.
@@ -182,13 +183,11 @@ func (f Facts) discover() []View {
 		case m.UUID.IsZero():
 			v.Problem = shell.Plain(m.Err.Error())
 		case name == "":
-			v.Problem = shell.Command("the btrfs at %s is not a pool because it has no label; "+
-				"to make it one: sudo btrfs filesystem label %s NAME", m.Path, m.Path)
-			v.Hints = []string{shell.Command("give the btrfs a label: sudo btrfs filesystem label %s NAME", m.Path)}
+			v.Problem = fmt.Sprintf("the btrfs at %s is not a pool because it has no label", m.Path)
+			v.Hints = hint.List{hint.Shell("sudo btrfs filesystem label %s NAME", m.Path).Intro("give the btrfs a label")}
 		case !m.Top && !m.Used && !meant && m.Path != "/" && !f.isPartOfTarget(name, m):
-			v.Problem = fmt.Sprintf("%s is not a pool because only part of the btrfs %s is mounted there, such as a share; "+
-				"to make it one: %s", m.Path, name, mountTop(m.UUID, "DIRECTORY"))
-			v.Hints = []string{"mount the top level of the btrfs too: " + mountTop(m.UUID, "DIRECTORY")}
+			v.Problem = fmt.Sprintf("%s is not a pool because only part of the btrfs %s is mounted there, such as a share", m.Path, name)
+			v.Hints = hint.List{mountTop(m.UUID, "DIRECTORY").Intro("mount the top level of the btrfs too")}
 		default:
 			v = f.classify(Place{Name: name, Path: m.Path}, m)
 		}
@@ -248,34 +247,33 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 		return v.unmounted(m.Err)
 	case wrongDisk:
 		return v.Absent(fmt.Sprintf("another file system is at %s (expected %s, found %s)", v.Path, v.UUID, m.UUID),
-			shell.Command("sudo umount %s && ", path)+v.Mount)
+			v.mountAgain())
 	case errors.Is(m.Err, fs.ErrPermission): // other users could read the replicas
 		private := v.Path + "/" + btrfs.DirName
-		return v.Failed(m.Err.Error(), shell.Command("sudo chown root %s && sudo chmod 700 %s", private, private))
+		return v.Failed(m.Err.Error(), hint.Shell("sudo chown root %s && sudo chmod 700 %s", private, private))
 	case m.Err != nil:
 		return v.Failed(m.Err.Error())
 	case !m.Used && isReferenced(m.UUID, f.meant):
 		return v.Absent(fmt.Sprintf("a different subvolume is mounted at %s, or %s was deleted there", v.Path,
 			btrfs.DirName),
-			f.mountWhole(v), "to use the current mount as the pool: "+adoptCommand(v))
+			f.mountWhole(v), adoptCommand(v).Intro("to use the current mount as the pool"))
 	case f.isPartOfTarget(at.Name, m):
 		return f.partlyMounted(v)
 	case m.IsForeign(f.Me) && m.ReadOnly:
-		return v.Failed("it was last used by another appliance and is mounted read-only; --from-disk reads its replicas",
-			v.ListFromDisk(), shell.Command("to take it over: sudo mount -o remount,rw %s && ", path)+adoptCommand(v))
+		return v.Failed("it was last used by another appliance and is mounted read-only",
+			v.ListFromDisk(), hint.Shell("sudo mount -o remount,rw", path).Then(adoptCommand(v)).Intro("to take it over"))
 	case m.IsForeign(f.Me): // possibly this appliance under a lost key
 		return v.Failed("it was last used by another appliance, so nothing is written to it",
-			shell.Command("if the disk that holds %s is not mounted: sudo mount -a && sudo systemctl restart btrmesh",
-				f.stateDir),
-			"if this is a new appliance, or the pool came from another one: "+adoptCommand(v),
-			step.RecoverFrom(path).Intro("if it is the backup disk of a lost appliance").String(),
-			"to only read it: "+v.ListFromDisk())
+			hint.Shell("sudo mount -a").Then(hint.RestartDaemon).Introf("if the disk that holds %s is not mounted", f.stateDir),
+			adoptCommand(v).Intro("if this is a new appliance, or the pool came from another one"),
+			step.RecoverFrom(path).Intro("if it is the backup disk of a lost appliance"),
+			v.ListFromDisk().Intro("to only read it"))
 	case m.ReadOnly:
 		v.State = control.PoolReadOnly
 		v.Problem = fmt.Sprintf("pool %s is read-only: it can neither receive nor take snapshots", v.Name)
-		v.Hints = []string{
-			shell.Command("sudo mount -o remount,rw %s", path),
-			shell.Command("if that fails because of an earlier error: sudo umount %s && ", path) + v.Mount,
+		v.Hints = hint.List{
+			hint.Shell("sudo mount -o remount,rw %s", path),
+			v.mountAgain().Intro("if that fails because of an earlier error"),
 		}
 	}
 	return v
@@ -286,11 +284,11 @@ func (f Facts) partlyMounted(v View) View {
 	v.State = control.PoolAbsent
 	v.Problem = fmt.Sprintf("pool %s cannot be used: only a subvolume of its disk is mounted at %s, not the top level", v.Name, v.Path)
 	v.Mount = mountTop(v.UUID, v.Path)
-	v.Hints = []string{v.RemountTop()}
+	v.Hints = hint.List{v.RemountTop()}
 	if slices.Contains(f.Fstab, v.Path) {
-		v.Hints = append(v.Hints, "for later mounts, give it subvolid=5 instead of subvol= in /etc/fstab")
+		v.Hints = append(v.Hints, hint.Say("for later mounts, give it subvolid=5 instead of subvol= in /etc/fstab"))
 	}
-	v.Hints = append(v.Hints, "to start new copies in that subvolume instead: "+adoptCommand(v))
+	v.Hints = append(v.Hints, adoptCommand(v).Intro("to start new copies in that subvolume instead"))
 	return v
 }
 
@@ -323,32 +321,30 @@ func (v View) unmounted(err error) View {
 			v.Hints = append(v.Hints, v.degraded())
 		}
 		if plain.Type == "btrfs" {
-			v.Hints = append(v.Hints, shell.Command("to use the file system at %s, start the daemon with --pool %s=%s",
-				plain.On, v.Name, plain.On))
+			v.Hints = append(v.Hints, hint.Say("to use the file system at %s, give that path for pool %s in the configuration", plain.On, v.Name))
 		}
 		return v
 	case errors.As(err, &foreign):
-		return v.Absent(fmt.Sprintf("%s is mounted at %s, not btrfs", foreign.Type, v.Path),
-			shell.Command("sudo umount %s && ", v.Path)+v.Mount)
+		return v.Absent(fmt.Sprintf("%s is mounted at %s, not btrfs", foreign.Type, v.Path), v.mountAgain())
 	case errors.Is(err, fs.ErrNotExist):
-		return v.Absent("there is no directory "+v.Path, shell.Command("sudo mkdir -p %s && ", v.Path)+v.Mount)
+		return v.Absent("there is no directory "+v.Path, hint.Shell("sudo mkdir -p", v.Path).Then(v.Mount))
 	}
 	return v.Failed(err.Error())
 }
 
 // Absent returns v marked as not mounted, with the given reason and hints.
-func (v View) Absent(why string, hints ...string) View {
+func (v View) Absent(why string, hints ...hint.Hint) View {
 	v.State, v.Problem, v.Hints = control.PoolAbsent, fmt.Sprintf("pool %s is not mounted: %s", v.Name, why), hints
 	return v
 }
 
 // KernelLog is the fallback hint: a command that shows the kernel's btrfs messages.
-const KernelLog = "sudo dmesg | grep BTRFS"
+var KernelLog = hint.Shell("sudo dmesg | grep BTRFS")
 
 // Failed returns v marked as unusable, with the given reason. The hints default to KernelLog.
-func (v View) Failed(why string, hints ...string) View {
+func (v View) Failed(why string, hints ...hint.Hint) View {
 	if len(hints) == 0 {
-		hints = []string{KernelLog}
+		hints = hint.List{KernelLog}
 	}
 	v.State, v.Problem, v.Hints = control.PoolFailed, fmt.Sprintf("pool %s cannot be used: %s", v.Name, why), hints
 	return v

@@ -55,7 +55,7 @@ func decided(f Facts) string {
 	var lines []string
 	for _, v := range Decide(f) {
 		lines = append(lines, strings.Join(strings.Fields(v.Name+" "+string(v.State)+" "+v.Path), " "))
-		for _, more := range append([]string{v.Problem}, v.Hints...) {
+		for _, more := range append([]string{v.Problem}, v.Hints.Strings()...) {
 			if more != "" {
 				lines = append(lines, "  "+more)
 			}

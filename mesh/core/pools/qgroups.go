@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 )
 
 // quotaInspector extends [Shares] for pools that can have quota groups.
@@ -25,10 +25,9 @@ func QuotaProblem(pool string, health btrfs.QuotaHealth) string {
 
 // QuotaHints returns the fixes for inconsistent quotas in the pool at path: an immediate and a
 // lasting one.
-func QuotaHints(path string) (rescan, lasting string) {
-	return shell.Command("sudo btrfs quota rescan -w %s", path),
-		shell.Command("if that does not last, take the replicated shares out of higher quota groups with btrfs qgroup remove; "+
-			"to list them: sudo btrfs qgroup show -pr %s", path)
+func QuotaHints(path string) (rescan hint.Hint, lasting hint.Hint) {
+	return hint.Shell("sudo btrfs quota rescan -w %s", path),
+		hint.Shell("sudo btrfs qgroup show -pr %s", path).Intro("if that does not last, take the replicated shares out of higher quota groups with btrfs qgroup remove; to list them")
 }
 
 // QuotaWarnings returns a warning with its fix if the pool's quotas are inconsistent, and another if
@@ -44,11 +43,11 @@ func (p *Pool) QuotaWarnings(share btrfs.Share) (warnings []string, err error) {
 	}
 	rescan, _ := QuotaHints(p.Path)
 	if health.Quotas != btrfs.QuotasValid {
-		warnings = append(warnings, QuotaProblem(p.Name, health.Quotas)+"; to fix that: "+rescan)
+		warnings = append(warnings, QuotaProblem(p.Name, health.Quotas)+"; to fix that: "+rescan.String())
 	}
 	conflict, err := inspector.QuotaConflict(share)
 	if conflict != "" {
-		remove := shell.Command("sudo btrfs qgroup remove %s GROUP %s", fmt.Sprint("0/", share.ID), p.Path)
+		remove := hint.Shell("sudo btrfs qgroup remove %s GROUP %s", fmt.Sprint("0/", share.ID), p.Path)
 		warnings = append(warnings, fmt.Sprintf("each snapshot of %s invalidates the btrfs quotas of pool %s, because %s; "+
 			"to take it out of a group, whose limit then no longer covers it: %s", share.Name, p.Name, conflict, remove))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 )
 
@@ -58,7 +59,7 @@ func (p *Set) vault(pool string) View {
 	}
 	name, _ := model.VaultOf(pool)
 	return View{
-		Place: Place{Name: pool}, State: control.PoolAbsent, Problem: "there is no vault called " + name, Hints: []string{"btrmesh vault list"},
+		Place: Place{Name: pool}, State: control.PoolAbsent, Problem: "there is no vault called " + name, Hints: hint.List{hint.VaultList},
 	}
 }
 

@@ -36,5 +36,5 @@ func ToldWithFileNames(rec state.Run) *problem.Error {
 	if rec.Code == "" {
 		return new(problem.Error)
 	}
-	return withStoredText(problem.Explain(rec.Code, rec.Args), rec)
+	return withStoredText(problem.Explain(rec.Code, rec.Args).Hint(rec.Advice...), rec)
 }

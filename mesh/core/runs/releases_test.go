@@ -11,7 +11,7 @@ import (
 
 func TestToldOf_StoredMessage(t *testing.T) {
 	run := state.Run{Code: problem.CodeNotGranted, Message: "nas-b refused.", Hints: []string{"btrmesh pool allow"}}
-	if got := ToldOf(run); got.Code != run.Code || got.Msg != run.Message || !slices.Equal(got.Hints, run.Hints) {
+	if got := ToldOf(run); got.Code != run.Code || got.Msg != run.Message || !slices.Equal(got.Hints.Strings(), run.Hints) {
 		t.Errorf("ToldOf = %#v, want the stored message and hints", got)
 	}
 

@@ -1,16 +1,23 @@
 package runs
 
 import (
+	"strings"
+
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/state"
 )
 
-// withStoredText gives an explanation the finished text that release 999400e stored in place of the arguments.
+// withStoredText gives an explanation the finished text that release 999400e stored in place of the arguments, and the
+// finished hints that releases up to 1.3.0 stored among them.
 func withStoredText(explained *problem.Error, rec state.Run) *problem.Error {
 	if rec.Message != "" && len(rec.Args) == 0 {
 		explained.Msg = rec.Message
 		explained.Facts = nil
-		explained.Hints = rec.Hints
+		explained.Hints = hint.Texts(rec.Hints...)
+	}
+	if cures := rec.Args["cures"]; cures != "" {
+		return explained.Hint(hint.Texts(strings.Split(cures, "\n")...)...)
 	}
 	return explained
 }

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
@@ -189,7 +190,7 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 			&pools.Error{
 				View: pools.View{
 					Place: pools.Place{Name: "tank", Path: "/mnt2/tank"},
-				}.Absent("there is no directory /mnt2/tank", "sudo mount DEVICE /mnt2/tank"),
+				}.Absent("there is no directory /mnt2/tank", hint.Text("sudo mount DEVICE /mnt2/tank")),
 			}, problem.CodePoolAbsent, "pool tank is not mounted: there is no directory /mnt2/tank.", "sudo mount DEVICE /mnt2/tank",
 		},
 		"share gone": {
@@ -222,10 +223,10 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		if got.Code != c.code || got.Msg != c.text {
 			t.Errorf("%s: %s: %q, want %s: %q", name, got.Code, got.Msg, c.code, c.text)
 		}
-		if slices.Contains(got.Hints, "rm -rf /") {
+		if slices.Contains(got.Hints.Strings(), "rm -rf /") {
 			t.Errorf("%s: a hint contains text supplied by the peer", name)
 		}
-		if c.hint != "" && !strings.Contains(strings.Join(got.Hints, "\n"), c.hint) {
+		if c.hint != "" && !strings.Contains(strings.Join(got.Hints.Strings(), "\n"), c.hint) {
 			t.Errorf("%s: hints are %q, want %q", name, got.Hints, c.hint)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
@@ -93,6 +94,6 @@ func CheckPlace(s task.Settings, pool string) error {
 	}
 	return problem.Usage("only vaults can ignore files; a copy in a pool is always exact.").
 		Fact("a policy that ignores files must name only vaults with --to").
-		Hint("to keep a folder out of a pool, make it a subvolume: sudo btrmesh share convert PATH").
-		Hint("then exclude that: sudo btrmesh protect --exclude SHARE/FOLDER")
+		Hint(hint.ShareConvert.ForBlank("PATH").Intro("to keep a folder out of a pool, make it a subvolume")).
+		Hint(hint.Protect.WithBlank("--exclude", "SHARE/FOLDER").Intro("then exclude that"))
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/state/task"
 )
 
@@ -70,14 +70,14 @@ func (in Input) Usage() string {
 }
 
 // Flags returns the quoted words of a command line that give the setting in s.
-func (in Input) Flags(s task.Settings) (words []string) {
+func (in Input) Flags(s task.Settings) (flags []hint.Flag) {
 	if in.Form == Switch {
-		return []string{"--" + in.Name + "=" + in.Text(s)}
+		return []hint.Flag{{Name: "--" + in.Name, Value: hint.Word{Text: in.Text(s)}, IsJoined: true}}
 	}
 	for value := range strings.SplitSeq(in.Text(s), "\n") {
-		words = append(words, "--"+in.Name, shell.Quote(value))
+		flags = append(flags, hint.NewFlag("--"+in.Name, value))
 	}
-	return words
+	return flags
 }
 
 // Inputs lists the inputs of all settings.

@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/health"
@@ -23,34 +24,34 @@ type MissingPool struct {
 }
 
 // ForMissingPool returns the hints that suit the disk that is there instead. mount are those for mounting the missing one.
-func ForMissingPool(p MissingPool, mount []string) []string {
+func ForMissingPool(p MissingPool, mount hint.List) hint.List {
 	replace := step.Adopt(p.Name)
 	forget := step.ForgetPool(p.Name)
 	if p.HasShares {
 		replace = step.Recover()
-		forget = forget.GivingUpShares()
+		forget = step.GivingUpShares(forget)
 	}
 	switch {
 	case p.HasCopies:
 		copied := step.AdoptCopies(p.Name).Intro("if you have copied your shares to " + p.NewDisk)
-		return step.Append(slices.Concat(step.Hints(copied), mount[:1]), replace.Intro("to restore them from their copies instead"), forget)
+		return slices.Concat(hint.List{copied}, mount[:1]).Append(replace.Intro("to restore them from their copies instead"), forget)
 	case p.NewDisk != "" && p.HasShares:
 		adopt := step.Adopt(p.Name).Intro("to use it without restoring your shares")
-		return step.Append(mount[:1], replace.Intro("if "+p.NewDisk+" replaces it"), adopt, forget)
+		return mount[:1].Append(replace.Intro("if "+p.NewDisk+" replaces it"), adopt, forget)
 	case p.NewDisk != "":
-		return step.Append(mount[:1], replace.Intro("if "+p.NewDisk+" replaces it"), forget)
+		return mount[:1].Append(replace.Intro("if "+p.NewDisk+" replaces it"), forget)
 	case p.IsByLabel:
 		intro := shell.Command("to use a replacement disk, mount it with the label %s, then", p.Name)
-		return step.Append(mount, replace.Intro(intro), forget)
+		return mount.Append(replace.Intro(intro), forget)
 	case p.HasShares:
-		return step.Append(mount, replace.Intro("if the disk has died, mount a new btrfs disk in its place, then"), forget)
+		return mount.Append(replace.Intro("if the disk has died, mount a new btrfs disk in its place, then"), forget)
 	default:
-		return step.Append(mount, forget)
+		return mount.Append(forget)
 	}
 }
 
 // GiveUp returns the step that ends the wait for a local disk or vault that receives copies.
-func GiveUp(pool string) step.Step {
+func GiveUp(pool string) hint.Hint {
 	if vault, isVault := model.VaultOf(pool); isVault {
 		return step.ForgetVault(vault)
 	}
@@ -59,7 +60,7 @@ func GiveUp(pool string) step.Step {
 
 // ForAbsentPlace returns the step with which source gives up a disk or vault. It returns nil unless a member that is
 // online reports its absence.
-func (a Adviser) ForAbsentPlace(inv *inventory.Inventory, source certs.ID, place state.PolicyTarget) []step.Step {
+func (a Adviser) ForAbsentPlace(inv *inventory.Inventory, source certs.ID, place state.PolicyTarget) hint.List {
 	holder, _ := inv.Member(place.Appliance)
 	pool, isListed := holder.Pool(place.Pool)
 	isKnown := holder.Online && !holder.At.IsZero() && place.Pool != ""
@@ -67,15 +68,15 @@ func (a Adviser) ForAbsentPlace(inv *inventory.Inventory, source certs.ID, place
 	case !isKnown, isListed && !pool.Unplugged:
 		return nil
 	case place.Appliance == source:
-		return []step.Step{a.on(source, GiveUp(place.Pool))}
+		return hint.List{a.on(source, GiveUp(place.Pool))}
 	default:
-		return []step.Step{a.on(source, step.ForgetPool(a.NameOf(place.Appliance)+":"+place.Pool))}
+		return hint.List{a.on(source, step.ForgetPool(a.NameOf(place.Appliance)+":"+place.Pool))}
 	}
 }
 
 // ForAbsentCopy is like ForAbsentPlace for the place of a copy. Reports keep that copy for as long as its holder lists
 // the place, or its source sends to it.
-func (a Adviser) ForAbsentCopy(inv *inventory.Inventory, c inventory.Copy) []step.Step {
+func (a Adviser) ForAbsentCopy(inv *inventory.Inventory, c inventory.Copy) hint.List {
 	place := state.PolicyTarget{Appliance: c.ID.Holder, Pool: c.PoolName}
 	holder, _ := inv.Member(c.ID.Holder)
 	if _, isListed := holder.Pool(c.PoolName); isListed {
@@ -85,7 +86,7 @@ func (a Adviser) ForAbsentCopy(inv *inventory.Inventory, c inventory.Copy) []ste
 }
 
 // ForAbsentTarget is like ForAbsentPlace for the place of a task, and also covers an appliance that was removed.
-func (a Adviser) ForAbsentTarget(inv *inventory.Inventory, t inventory.Task) []step.Step {
+func (a Adviser) ForAbsentTarget(inv *inventory.Inventory, t inventory.Task) hint.List {
 	source := t.Share.Appliance
 	if _, isMember := inv.Member(t.Target); isMember {
 		return a.ForAbsentPlace(inv, source, state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool})
@@ -114,7 +115,7 @@ func namedPlaces(inv *inventory.Inventory, source certs.ID, policy string) []sta
 }
 
 // ForAbsentPlaces returns the steps that give up the absent places of a share, except those that may be away.
-func (a Adviser) ForAbsentPlaces(inv *inventory.Inventory, p health.Protection) (steps []step.Step) {
+func (a Adviser) ForAbsentPlaces(inv *inventory.Inventory, p health.Protection) (steps hint.List) {
 	source := p.Share.Appliance
 	for _, t := range p.Tasks {
 		if !inv.IsAway(t) {
@@ -136,20 +137,20 @@ func (a Adviser) ForAbsentPlaces(inv *inventory.Inventory, p health.Protection) 
 }
 
 // forRemoved returns the step with which one appliance stops sending to a former member. It returns nil for a stranger.
-func (a Adviser) forRemoved(on, removed certs.ID) []step.Step {
+func (a Adviser) forRemoved(on, removed certs.ID) hint.List {
 	if a.NameOf(removed) == removed.Short() {
 		return nil
 	}
-	return []step.Step{a.on(on, a.ForOffline(removed))}
+	return hint.List{a.on(on, a.ForOffline(removed))}
 }
 
 // forOrphans returns the step that gives up the shares of a former member. It returns nil for a stranger.
-func (a Adviser) forOrphans(removed certs.ID) []step.Step {
+func (a Adviser) forOrphans(removed certs.ID) hint.List {
 	if a.NameOf(removed) == removed.Short() {
 		return nil
 	}
-	return []step.Step{step.ForgetAppliance(a.NameOf(removed)).GivingUpShares()}
+	return hint.List{step.GivingUpShares(step.ForgetAppliance(a.NameOf(removed)))}
 }
 
 // ForOffline returns the step that gives up a member that is offline. It does not give up any shares.
-func (a Adviser) ForOffline(id certs.ID) step.Step { return step.RemoveAppliance(a.NameOf(id)) }
+func (a Adviser) ForOffline(id certs.ID) hint.Hint { return step.RemoveAppliance(a.NameOf(id)) }

@@ -3,6 +3,8 @@ package advice
 import (
 	"strings"
 	"testing"
+
+	"btrmesh/internal/hint"
 )
 
 func TestForMissingPool_SuitsTheDisks(t *testing.T) {
@@ -41,7 +43,7 @@ degraded
 if it will not return: sudo btrmesh pool forget tank`},
 	} {
 		c.pool.Name = "tank"
-		if got := "\n" + strings.Join(ForMissingPool(c.pool, []string{"mount", "degraded"}), "\n"); got != c.want {
+		if got := "\n" + strings.Join(ForMissingPool(c.pool, hint.Texts("mount", "degraded")).Strings(), "\n"); got != c.want {
 			t.Errorf("%s: got%s\nwant%s", name, got, c.want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/step"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 )
@@ -22,19 +22,16 @@ type Adviser struct {
 }
 
 // on assigns a step to an appliance.
-func (a Adviser) on(id certs.ID, s step.Step) step.Step {
+func (a Adviser) on(id certs.ID, s hint.Hint) hint.Hint {
 	if id == a.Me {
 		return s
 	}
 	return s.On(a.NameOf(id))
 }
 
-// run returns the step of running a command line on an appliance.
-func (a Adviser) run(id certs.ID, line string) step.Step { return a.on(id, step.Command(line)) }
-
-func (a Adviser) runAll(id certs.ID, lines ...string) (steps []step.Step) {
-	for _, line := range lines {
-		steps = append(steps, a.run(id, line))
+func (a Adviser) allOn(id certs.ID, hints ...hint.Hint) (steps hint.List) {
+	for _, h := range hints {
+		steps = append(steps, a.on(id, h))
 	}
 	return steps
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
@@ -26,7 +26,7 @@ type row struct {
 	want   []string // without "sudo btrmesh" and remarks
 }
 
-func check(t *testing.T, advise func(*sharetree.Tree) []step.Step, rows map[string]row) {
+func check(t *testing.T, advise func(*sharetree.Tree) hint.List, rows map[string]row) {
 	t.Helper()
 	short := strings.NewReplacer("sudo btrmesh ", "", nasB.String(), "ID")
 	for name, c := range rows {
@@ -42,7 +42,7 @@ func check(t *testing.T, advise func(*sharetree.Tree) []step.Step, rows map[stri
 	}
 }
 
-func nextForPhotos(tree *sharetree.Tree) []step.Step {
+func nextForPhotos(tree *sharetree.Tree) hint.List {
 	for _, p := range health.Assess(tree.Inventory, treetest.Now) {
 		if p.Name == "photos" && p.Severity != health.OK {
 			return adviser.Next(p)
@@ -51,13 +51,13 @@ func nextForPhotos(tree *sharetree.Tree) []step.Step {
 	return nil
 }
 
-func forFirstMove(tree *sharetree.Tree) []step.Step {
+func forFirstMove(tree *sharetree.Tree) hint.List {
 	moves := tree.Moves()
 	return adviser.ForMove(moves[0], seq.Filter(moves, moves[0].GoesWith)...)
 }
 
 // optionsForDocs returns those of the share on nas-a, and then those of the copy there.
-func optionsForDocs(tree *sharetree.Tree) []step.Step {
+func optionsForDocs(tree *sharetree.Tree) hint.List {
 	steps := adviser.Options(sharetree.Select(tree.On(nasA), "docs")[0])
 	if c, exists := tree.Copy(inventory.Route{Source: nasB, Target: nasA, Pool: "tank", Key: "docs"}); exists {
 		steps = append(steps, adviser.OptionsOfCopy(tree, c, "docs")...)

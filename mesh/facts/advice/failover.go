@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -14,7 +14,7 @@ import (
 
 // Failback returns the remaining steps of a failback for shares of one appliance that stand in for home, or nil if it
 // cannot hand them over. With preferAll, it names them only if it has to.
-func (a Adviser) Failback(heirs []*sharetree.Share, home certs.ID, preferAll bool) (steps []step.Step) {
+func (a Adviser) Failback(heirs []*sharetree.Share, home certs.ID, preferAll bool) (steps hint.List) {
 	heirs = seq.Filter(heirs, func(s *sharetree.Share) bool {
 		return s.CanBeHandedTo(home) && !slices.ContainsFunc(s.LinksTo(home), sharetree.Link.IsOutdated)
 	})
@@ -51,15 +51,15 @@ func wholeStandIn(s *sharetree.Share) *sharetree.Share {
 }
 
 // waysToEnd returns the three ends of a failover for shares that one appliance has taken over without a handover.
-func (a Adviser) waysToEnd(links []sharetree.Link) []step.Step {
+func (a Adviser) waysToEnd(links []sharetree.Link) hint.List {
 	home := links[0].From.Appliance
 	standIn := links[0].Target
 	heirs := heirsOf(links)
 	steps := a.Failback(heirs, home, false)
 	switch {
 	case len(steps) == 0: // the stand-in has not reported, or has a problem of its own
-		return a.runAll(standIn, "btrmesh status")
-	case steps[0].Action == step.Failback:
+		return a.allOn(standIn, hint.Status)
+	case steps[0].Is(hint.Failback):
 		return steps
 	}
 	leave := a.on(home, step.Leave(a.NameOf(standIn), operands(sharetree.SharesOf(links)...)...)).Intro("or, to leave them there,")
@@ -71,7 +71,7 @@ func (a Adviser) waysToEnd(links []sharetree.Link) []step.Step {
 		undo = undo.Intro("or, to undo the failover,")
 		leave = leave.Intro("or, to make it permanent,")
 	}
-	return []step.Step{steps[0].Intro("to fail back, first"), steps[1].Intro("then,"), undo, leave}
+	return hint.List{steps[0].Intro("to fail back, first"), steps[1].Intro("then,"), undo, leave}
 }
 
 // isOnStandIn reports whether the newest work on the share of l is on its target, and has yet to come back.
@@ -106,7 +106,7 @@ func linksAlong(l sharetree.Link, others []*sharetree.Share) []sharetree.Link {
 
 // fromStandIn returns the steps of a failback if the share of one of the links is on a stand-in, or nil. The steps include those
 // of the other shares that are on the same one.
-func (a Adviser) fromStandIn(links []sharetree.Link, others []*sharetree.Share) []step.Step {
+func (a Adviser) fromStandIn(links []sharetree.Link, others []*sharetree.Share) hint.List {
 	i := slices.IndexFunc(links, isOnStandIn)
 	if i < 0 {
 		return nil
@@ -117,7 +117,7 @@ func (a Adviser) fromStandIn(links []sharetree.Link, others []*sharetree.Share) 
 
 // ForTakenOver returns the steps of a failback for a share that lacks a copy because a stand-in uses it, or nil. The steps
 // also move the shares in with, which have the same warning.
-func (a Adviser) ForTakenOver(p health.Protection, with ...*sharetree.Share) []step.Step {
+func (a Adviser) ForTakenOver(p health.Protection, with ...*sharetree.Share) hint.List {
 	if p.Status != health.NoCopy {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (a Adviser) ForTakenOver(p health.Protection, with ...*sharetree.Share) []s
 
 // insteadOfRestore returns the steps of a failback for a share that is gone from its home and in use on a stand-in, or nil. A restore
 // would lack the work done there. The steps include the other shares in that state.
-func (a Adviser) insteadOfRestore(links []sharetree.Link) []step.Step {
+func (a Adviser) insteadOfRestore(links []sharetree.Link) hint.List {
 	away := seq.Filter(links, func(l sharetree.Link) bool { return l.Drift == inventory.Deleted && isOnStandIn(l) })
 	if len(away) == 0 {
 		return nil
@@ -142,29 +142,29 @@ func (a Adviser) insteadOfRestore(links []sharetree.Link) []step.Step {
 }
 
 // forDiverged returns the steps for a share that has changed since its target took it over.
-func (a Adviser) forDiverged(p health.Protection) []step.Step {
-	list := shell.Command("sudo btrmesh task conflicts %s", p.MainTask().Name)
-	return append(a.runAll(p.Share.Appliance, list), a.EndDivergence(p)...)
+func (a Adviser) forDiverged(p health.Protection) hint.List {
+	list := hint.TaskConflicts.For(p.MainTask().Name)
+	return append(a.allOn(p.Share.Appliance, list), a.EndDivergence(p)...)
 }
 
 // EndDivergence returns the steps that follow a look at the changes of a diverged share. Those commands that take several
 // shares also move the shares in with, which have the same warning.
-func (a Adviser) EndDivergence(p health.Protection, with ...*sharetree.Share) []step.Step {
+func (a Adviser) EndDivergence(p health.Protection, with ...*sharetree.Share) hint.List {
 	l := sharetree.Link{Task: p.MainTask(), From: p.Node}
 	home := p.Share.Appliance
 	if _, isMember := p.Node.Tree().Member(l.Target); l.AwaitsDecision() && !isMember {
-		return []step.Step{a.on(home, step.FailBack(a.NameOf(l.Target)).Remark("pins these changes first"))}
+		return hint.List{a.on(home, step.FailBack(a.NameOf(l.Target)).Remark("pins these changes first"))}
 	}
 	isOpen := func(l sharetree.Link) bool { return l.AwaitsDecision() && (l.IsTakenOver() || isHandedBack(l.Heir())) }
 	if isOpen(l) && !p.Node.IsArchived() {
 		return a.waysToEnd(seq.Filter(linksAlong(l, with), isOpen))
 	}
-	return []step.Step{a.run(home, shell.Command("sudo btrmesh task disable %s --release", l.Name)).Remark("once you have saved the changes")}
+	return hint.List{a.on(home, hint.TaskDisable.For(l.Name).Switch("--release")).Remark("once you have saved the changes")}
 }
 
 // undoDeleted returns the step that ends a failover if s is a deleted stand-in whose home is online, or nil. For a part, the
 // share around it decides. The step includes the other shares in that state.
-func (a Adviser) undoDeleted(s *sharetree.Share) []step.Step {
+func (a Adviser) undoDeleted(s *sharetree.Share) hint.List {
 	if !slices.ContainsFunc(s.Links(), func(l sharetree.Link) bool { return l.LeadsHome() && l.Drift == inventory.Deleted }) {
 		return nil
 	}
@@ -186,12 +186,12 @@ func (a Adviser) undoDeleted(s *sharetree.Share) []step.Step {
 	if slices.ContainsFunc(open, func(other *sharetree.Share) bool { return !other.IsGone() }) {
 		names = operands(append(seq.Filter(open, mayReturn), wholeOf(s))...)
 	}
-	return []step.Step{a.on(s.Appliance, step.UndoFailover(a.NameOf(s.Home), names...)).Remark("if you deleted it to end the failover")}
+	return hint.List{a.on(s.Appliance, step.UndoFailover(a.NameOf(s.Home), names...)).Remark("if you deleted it to end the failover")}
 }
 
 // ForFailure returns the steps for a link whose runs fail or have stopped, if its share is part of a failover. A run knows only its
 // own task, so the hints of its error come afterwards, and not at all if the steps are complete.
-func (a Adviser) ForFailure(l sharetree.Link) (steps []step.Step, areComplete bool) {
+func (a Adviser) ForFailure(l sharetree.Link) (steps hint.List, areComplete bool) {
 	if steps := a.insteadOfRestore([]sharetree.Link{l}); len(steps) > 0 {
 		return steps, true
 	}
@@ -202,7 +202,7 @@ func (a Adviser) ForFailure(l sharetree.Link) (steps []step.Step, areComplete bo
 }
 
 // ForPromoted returns the first step that brings back a share of this appliance whose copy c was promoted on another.
-func (a Adviser) ForPromoted(tree *sharetree.Tree, c inventory.Copy) step.Step {
+func (a Adviser) ForPromoted(tree *sharetree.Tree, c inventory.Copy) hint.Hint {
 	heirs := seq.Filter(tree.StandIns(c.ID.Holder, a.Me), func(s *sharetree.Share) bool {
 		return s == tree.PromotedFrom(c) || (s.ID == c.ShareID && !s.ID.IsZero())
 	})
@@ -212,5 +212,5 @@ func (a Adviser) ForPromoted(tree *sharetree.Tree, c inventory.Copy) step.Step {
 	if steps := a.Failback(heirs, a.Me, true); len(steps) > 0 {
 		return steps[0]
 	}
-	return a.run(c.ID.Holder, "btrmesh status")
+	return a.on(c.ID.Holder, hint.Status)
 }

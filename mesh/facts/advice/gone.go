@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -16,11 +16,11 @@ import (
 )
 
 // forGone returns the steps for a share that is gone. Those that give it up come last.
-func (a Adviser) forGone(p health.Protection) []step.Step {
+func (a Adviser) forGone(p health.Protection) hint.List {
 	t := p.MainTask()
 	source := p.Share.Appliance
 	if t.AbsorbedBy != "" {
-		return a.runAll(source, fail.PartAbsorbed(p.PoolName, p.Name, t.AbsorbedBy, t.Name).Hints...)
+		return a.allOn(source, fail.PartAbsorbed(p.PoolName, p.Name, t.AbsorbedBy, t.Name).Hints...)
 	}
 	if steps := a.insteadOfRestore(p.Node.Links()); len(steps) > 0 {
 		return steps
@@ -32,7 +32,7 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 	if a.IsLostWithDisk(p) {
 		return append(steps, slices.Insert(a.ForLostDisk(p), 1, a.restore(p))...)
 	}
-	keepNew := a.run(source, shell.Command("sudo btrmesh task run %s --full", t.Name)).Remark("to replicate the new share instead")
+	keepNew := a.on(source, hint.TaskRun.For(t.Name).Switch("--full")).Remark("to replicate the new share instead")
 	namesake := "the files of the new share, as a folder"
 	if t.Drift == inventory.Deleted { // at most a folder has its name
 		keepNew = a.archive(p)
@@ -41,11 +41,11 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 	isRestorable := len(p.Copies) > 0 || hasRemnant(p)
 	switch swap := t.Absence.Swap; {
 	case swap.Restored != "":
-		move := shell.Command("sudo mv -T %s %s && sudo mv -T %s %[1]s", swap.Place, swap.Aside, swap.Restored)
-		merge := shell.Command("sudo cp -a --reflink=auto --backup=numbered %s %s", swap.Aside, swap.Place)
+		move := hint.Shell("sudo mv -T %s %s && sudo mv -T %s %s", swap.Place, swap.Aside, swap.Restored, swap.Place)
+		merge := hint.Shell("sudo cp -a --reflink=auto --backup=numbered %s %s", swap.Aside, swap.Place)
 		return append(steps,
-			a.run(source, move).Remark("puts the restored share in place"),
-			a.run(source, merge).Intro("then,").Remark("adds "+namesake),
+			a.on(source, move).Remark("puts the restored share in place"),
+			a.on(source, merge).Intro("then,").Remark("adds "+namesake),
 			keepNew)
 	case t.Drift == inventory.Replaced && isRestorable:
 		return append(steps, a.restore(p), keepNew)
@@ -60,7 +60,7 @@ func (a Adviser) forGone(p health.Protection) []step.Step {
 
 // ForRunOfGone returns the steps after a run of t has missed its subvolume. whole is the outermost share that is gone with
 // it. foundDirectory means that a plain directory has its name.
-func (a Adviser) ForRunOfGone(whole health.Protection, t inventory.Task, foundDirectory bool) []step.Step {
+func (a Adviser) ForRunOfGone(whole health.Protection, t inventory.Task, foundDirectory bool) hint.List {
 	if whole.Severity == health.OK {
 		return nil
 	}
@@ -87,20 +87,20 @@ func (a Adviser) IsLostWithDisk(p health.Protection) bool {
 
 // ForLostDisk returns the steps that a share that IsLostWithDisk has in common with the others. If the disk is the same,
 // the owner may have deleted it on purpose: Rockstor deletes a share only after its snapshots.
-func (a Adviser) ForLostDisk(p health.Protection) []step.Step {
+func (a Adviser) ForLostDisk(p health.Protection) hint.List {
 	t := p.MainTask()
 	recovery := a.on(p.Share.Appliance, step.Recover())
 	forget := a.on(p.Share.Appliance, step.ForgetPool(t.PoolName)).Remark("archives the tasks of its former disk; the copies stay")
 	switch {
 	case a.MovedTo(p) != "":
-		return []step.Step{forget}
+		return hint.List{forget}
 	case t.Absence.SameDisk:
-		return []step.Step{recovery, a.archive(p)}
+		return hint.List{recovery, a.archive(p)}
 	case t.Absence.MayBeCopied:
 		copied := a.on(p.Share.Appliance, step.AdoptCopies(t.PoolName)).Remark("if you have copied it to this disk")
-		return []step.Step{copied, recovery, forget}
+		return hint.List{copied, recovery, forget}
 	default:
-		return []step.Step{recovery, forget}
+		return hint.List{recovery, forget}
 	}
 }
 
@@ -119,37 +119,37 @@ func (a Adviser) MovedTo(p health.Protection) string {
 }
 
 // archive returns the step that archives the tasks of a deleted share, and of the parts that went with it.
-func (a Adviser) archive(p health.Protection) step.Step {
+func (a Adviser) archive(p health.Protection) hint.Hint {
 	tasks := slices.Clone(p.Tasks)
 	for _, part := range p.Node.WithParts()[1:] {
 		tasks = append(tasks, seq.Filter(part.Tasks, func(t inventory.Task) bool { return t.Phase.Runs() && t.IsGone() })...)
 	}
-	var commands []string
+	var commands hint.List
 	for _, t := range tasks {
-		commands = append(commands, shell.Command("sudo btrmesh task archive %s", t.Name))
+		commands = append(commands, hint.TaskArchive.For(t.Name))
 	}
-	return a.run(p.Share.Appliance, strings.Join(commands, " && ")).Remark("if you deleted or moved it on purpose; the copies stay")
+	return a.on(p.Share.Appliance, hint.All(commands...)).Remark("if you deleted or moved it on purpose; the copies stay")
 }
 
 // restore returns the step that brings back the newest state of a share. If no place has one, it ends the task.
-func (a Adviser) restore(p health.Protection) step.Step {
+func (a Adviser) restore(p health.Protection) hint.Hint {
 	t := p.MainTask()
 	best := p.BestCopy()
 	source := p.Share.Appliance
 	// A task restore searches the local snapshots, the replicas of all tasks, and relayed copies.
-	restore := shell.Command("sudo btrmesh task restore %s --as %s", t.Name, restoreName(t, p.Name))
+	restore := hint.TaskRestore.For(t.Name).With("--as", restoreName(t, p.Name))
 	writer, _ := p.Node.Tree().Writer(best.Route())
 	isSearched := best.ID.Source == source || writer.Kind == lifecycle.Relay
 	switch {
 	case hasRemnant(p), isSearched && best.State == inventory.Intact:
-		return a.run(source, restore)
+		return a.on(source, restore)
 	case isSearched && best.State == inventory.Damaged:
-		return a.run(source, restore+" --skip-damaged")
+		return a.on(source, restore.Switch("--skip-damaged"))
 	case len(p.Copies) > 0:
 		atTop := strings.ReplaceAll(p.Name, "/", "-") // the holder lacks the share around it
-		return a.run(best.ID.Holder, shell.Command("sudo btrmesh replica restore %s --as %s-restored", best.Address, atTop))
+		return a.on(best.ID.Holder, hint.ReplicaRestore.For(best.Address).With("--as", atTop+"-restored"))
 	default:
-		return a.run(source, shell.Command("sudo btrmesh task disable %s", t.Name)).Remark("no copy of the share was found")
+		return a.on(source, hint.TaskDisable.For(t.Name)).Remark("no copy of the share was found")
 	}
 }
 

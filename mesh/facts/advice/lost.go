@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/health"
@@ -31,34 +32,34 @@ func (a Adviser) HasUnknownOwner(p health.Protection) bool {
 
 // forOrphan returns the ways to bring back the shares of a lost appliance. They name no share, so that the
 // warnings of all its shares have the same steps.
-func (a Adviser) forOrphan(p health.Protection) []step.Step {
+func (a Adviser) forOrphan(p health.Protection) hint.List {
 	tree := p.Node.Tree()
 	source := p.Share.Appliance
 	best := p.BestCopy().Copy
 	holder := best.ID.Holder
 	if AwaitsRecovery(p) {
-		return []step.Step{a.on(holder, step.Recover())}
+		return hint.List{a.on(holder, step.Recover())}
 	}
 	name := a.NameOf(source)
 	failover := a.on(holder, step.FailOver(name)).Remark("to use the shares there instead")
 	if _, isSuccessor := tree.Member(source); isSuccessor {
-		steps := []step.Step{a.on(source, step.Recover())}
+		steps := hint.List{a.on(source, step.Recover())}
 		if isInUse := len(tree.TasksOf(source)) > 0; isInUse || holder == source { // the failover would take its live shares too
 			return steps
 		}
 		return append(steps, failover)
 	}
 	if isStranger := name == source.Short(); isStranger && holder == a.Me {
-		invite := step.Command("sudo btrmesh pair invite").Remark("if that appliance still runs")
-		accept := step.Command("sudo btrmesh notice dismiss " + CodeUnknownOwner + " " + name).Remark("if it only shares this disk")
-		return []step.Step{invite, step.RecoverFrom(a.PathOf(best)).Remark("if it is lost"), failover, accept}
+		invite := hint.PairInvite.Remark("if that appliance still runs")
+		accept := hint.NoticeDismiss.For(CodeUnknownOwner, name).Remark("if it only shares this disk")
+		return hint.List{invite, step.RecoverFrom(a.PathOf(best)).Remark("if it is lost"), failover, accept}
 	}
 	forget := a.forOrphans(source)
 	if successor, hasJoined := a.namesakeOf(tree, source); hasJoined {
 		replace := a.on(holder, step.Replace(name, a.NameOf(successor)))
-		return append([]step.Step{replace, a.on(successor, step.Recover()), failover}, forget...)
+		return append(hint.List{replace, a.on(successor, step.Recover()), failover}, forget...)
 	}
-	return append([]step.Step{
+	return append(hint.List{
 		a.on(holder, step.InviteSuccessor(name)).Remark("prints an invite for its successor"),
 		step.Recover().Intro("then, on the successor"),
 		failover,
@@ -77,23 +78,23 @@ func (a Adviser) namesakeOf(tree *sharetree.Tree, removed certs.ID) (certs.ID, b
 }
 
 // ForFormerPlace returns the steps that continue the copies in a place of this appliance's predecessor.
-func (a Adviser) ForFormerPlace(inv *inventory.Inventory, place state.FormerPlace) []step.Step {
+func (a Adviser) ForFormerPlace(inv *inventory.Inventory, place state.FormerPlace) hint.List {
 	passed := seq.Filter(inv.Copies(), func(c inventory.Copy) bool {
 		return c.ID.Source == a.Me && c.ID.Holder == place.Holder && c.PoolName == place.Pool && c.Inherited
 	})
 	isContinued := func(c inventory.Copy) bool { return !c.Archived }
 	switch _, isMember := inv.Member(place.Holder); {
 	case slices.ContainsFunc(passed, isContinued):
-		return []step.Step{step.Recover()}
+		return hint.List{step.Recover()}
 	case len(passed) > 0:
 		return nil
 	case model.IsVault(place.Pool):
-		return []step.Step{step.RecoverFrom(step.Location).Remark("see its recovery sheet")}
+		return hint.List{step.RecoverFromAny().Remark("see its recovery sheet")}
 	case place.Holder == a.Me:
-		return []step.Step{step.RecoverFrom(step.Location).Remark("where it is mounted")}
+		return hint.List{step.RecoverFromAny().Remark("where it is mounted")}
 	case isMember:
-		return []step.Step{a.on(place.Holder, step.Replace(place.Lost.Short(), a.NameOf(a.Me))), step.Recover()}
+		return hint.List{a.on(place.Holder, step.Replace(place.Lost.Short(), a.NameOf(a.Me))), step.Recover()}
 	default:
-		return []step.Step{step.InviteSuccessor(place.Lost.Short()).Intro("if it still exists, run there")}
+		return hint.List{step.InviteSuccessor(place.Lost.Short()).Intro("if it still exists, run there")}
 	}
 }

@@ -2,18 +2,17 @@ package advice
 
 import (
 	"slices"
-	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 )
 
 // ForMove returns the steps that end a move. Those commands that take several shares also advance the moves in with, which must go with m.
-func (a Adviser) ForMove(m sharetree.Move, with ...sharetree.Move) []step.Step {
+func (a Adviser) ForMove(m sharetree.Move, with ...sharetree.Move) hint.List {
 	links := []sharetree.Link{m.Link}
 	for _, other := range with {
 		links = append(links, other.Link)
@@ -25,45 +24,45 @@ func (a Adviser) ForMove(m sharetree.Move, with ...sharetree.Move) []step.Step {
 	case sharetree.TakenOver:
 		return a.waysToEnd(links)
 	case sharetree.LiveTwice:
-		return []step.Step{
+		return hint.List{
 			a.on(source, step.UndoFailover(target, names...)).Remark("keeps the version on " + target),
 			a.on(source, step.HandOver(target, names...)).Remark("keeps the version on " + a.NameOf(source)),
 		}
 	case sharetree.StillWritable:
 		if m.LeadsHome() {
-			return []step.Step{a.on(source, step.UndoFailover(target, names...))}
+			return hint.List{a.on(source, step.UndoFailover(target, names...))}
 		}
-		return []step.Step{a.on(source, step.Leave(target, names...))}
+		return hint.List{a.on(source, step.Leave(target, names...))}
 	default:
 		return a.endHandover(m, names)
 	}
 }
 
 // endHandover returns the steps that complete or undo the handover of m. names includes its share.
-func (a Adviser) endHandover(m sharetree.Move, names []string) []step.Step {
+func (a Adviser) endHandover(m sharetree.Move, names []string) hint.List {
 	undo := a.takeBack(m.Link).Intro("to undo it,")
 	isAwaitedByFailback := m.Stage == sharetree.HandingOver && m.LeadsHome()
 	switch {
 	case isAwaitedByFailback, m.Stage == sharetree.HandedOver:
-		return []step.Step{a.takeOver(m.Link, names), undo}
+		return hint.List{a.takeOver(m.Link, names), undo}
 	case m.Stage == sharetree.HandingOver:
-		return []step.Step{a.run(m.From.Appliance, shell.Command("sudo btrmesh task handover %s", m.Name)), undo}
+		return hint.List{a.on(m.From.Appliance, hint.TaskHandover.For(m.Name)), undo}
 	default:
-		return []step.Step{undo}
+		return hint.List{undo}
 	}
 }
 
 // takeBack returns the step that undoes the handovers of whole shares of one appliance.
-func (a Adviser) takeBack(links ...sharetree.Link) step.Step {
-	commands := make([]string, len(links))
+func (a Adviser) takeBack(links ...sharetree.Link) hint.Hint {
+	commands := make(hint.List, len(links))
 	for i, l := range links {
-		commands[i] = shell.Command("sudo btrmesh task takeback %s", l.Name)
+		commands[i] = hint.TaskTakeback.For(l.Name)
 	}
-	return a.run(links[0].From.Appliance, strings.Join(commands, " && "))
+	return a.on(links[0].From.Appliance, hint.All(commands...))
 }
 
 // takeOver returns the step that makes shares live on the target of l.
-func (a Adviser) takeOver(l sharetree.Link, names []string) step.Step {
+func (a Adviser) takeOver(l sharetree.Link, names []string) hint.Hint {
 	source := a.NameOf(l.From.Appliance)
 	if l.LeadsHome() {
 		return a.on(l.Target, step.FailBack(source, names...))
@@ -73,7 +72,7 @@ func (a Adviser) takeOver(l sharetree.Link, names []string) step.Step {
 
 // InsteadOfPromotion returns the takeover that updates an earlier version of the share of a local copy in place, or nil
 // if that version does not have the name that a promotion wants.
-func (a Adviser) InsteadOfPromotion(tree *sharetree.Tree, c inventory.Copy, name string) []step.Step {
+func (a Adviser) InsteadOfPromotion(tree *sharetree.Tree, c inventory.Copy, name string) hint.List {
 	writer, _ := tree.Writer(c.Route())
 	l, isReported := tree.LinkOf(writer)
 	isInTheWay := func(s *sharetree.Share) bool {
@@ -82,12 +81,12 @@ func (a Adviser) InsteadOfPromotion(tree *sharetree.Tree, c inventory.Copy, name
 	if !isReported || !slices.ContainsFunc(tree.StandIns(a.Me, c.ID.Source), isInTheWay) {
 		return nil
 	}
-	return []step.Step{a.takeOver(l, operands(l.From)).Remark("updates the share from the last failover")}
+	return hint.List{a.takeOver(l, operands(l.From)).Remark("updates the share from the last failover")}
 }
 
 // AfterHandover returns the steps that follow the handover of whole shares along links with the same ends. isAll tells
 // whether the owner gave --all.
-func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps []step.Step) {
+func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps hint.List) {
 	for _, leadsHome := range []bool{true, false} {
 		same := seq.Filter(links, func(l sharetree.Link) bool { return l.LeadsHome() == leadsHome })
 		if len(same) == 0 {
@@ -105,7 +104,7 @@ func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps []step
 }
 
 // HandOver returns the step that hands shares of one appliance to another. With preferAll, it names them only if it has to.
-func (a Adviser) HandOver(shares []*sharetree.Share, target certs.ID, preferAll bool) step.Step {
+func (a Adviser) HandOver(shares []*sharetree.Share, target certs.ID, preferAll bool) hint.Hint {
 	source := shares[0].Appliance
 	names := operands(shares...)
 	// The step names a share that was promoted by hand, because no failover has recorded its home.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -11,7 +12,7 @@ import (
 
 // Options returns the moves that the owner can start for a local share, whether or not anything is wrong. A handover names no
 // target, because the owner chooses it.
-func (a Adviser) Options(s *sharetree.Share) (steps []step.Step) {
+func (a Adviser) Options(s *sharetree.Share) (steps hint.List) {
 	links := s.Links()
 	if i := slices.IndexFunc(links, sharetree.Link.HasLeft); i >= 0 && !links[i].IsSendingLast() {
 		standIn := a.NameOf(links[i].Target)
@@ -40,7 +41,7 @@ func (a Adviser) Options(s *sharetree.Share) (steps []step.Step) {
 
 // OptionsOfCopy is like Options for a local copy that its source has written directly. name is that of its share. The steps
 // give the source's ID, because it may have left the mesh.
-func (a Adviser) OptionsOfCopy(tree *sharetree.Tree, c inventory.Copy, name string) []step.Step {
+func (a Adviser) OptionsOfCopy(tree *sharetree.Tree, c inventory.Copy, name string) hint.List {
 	source := c.ID.Source
 	if source == a.Me || c.State == inventory.Promoted || model.IsVault(c.PoolName) {
 		return nil
@@ -49,7 +50,7 @@ func (a Adviser) OptionsOfCopy(tree *sharetree.Tree, c inventory.Copy, name stri
 		name = s.Operand()
 	}
 	if tree.BringsBack(c) {
-		return []step.Step{step.FailBack(source.String(), name)}
+		return hint.List{step.FailBack(source.String(), name)}
 	}
-	return []step.Step{step.FailOver(source.String(), name)}
+	return hint.List{step.FailOver(source.String(), name)}
 }

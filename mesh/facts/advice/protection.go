@@ -3,11 +3,10 @@ package advice
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
@@ -21,18 +20,18 @@ import (
 const defaultEvery = 300
 
 // Next returns the steps for a share that is at risk.
-func (a Adviser) Next(p health.Protection) []step.Step {
+func (a Adviser) Next(p health.Protection) hint.List {
 	source := p.Share.Appliance
 	switch {
 	case p.Status == health.Orphaned:
 		return a.forOrphan(p)
 	case p.Status == health.MassChange, p.Status == health.NewerWork:
 		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
-			return a.runAll(p.Copies[i].ID.Holder, "btrmesh status")
+			return a.allOn(p.Copies[i].ID.Holder, hint.Status)
 		}
-		return a.runAll(source, "btrmesh status")
+		return a.allOn(source, hint.Status)
 	case p.Status == health.Split:
-		return a.runAll(a.Me, "btrmesh share list --all")
+		return a.allOn(a.Me, hint.ShareList.Switch("--all"))
 	case len(p.Tasks) == 0:
 		return a.ForUnsent(p.Node)
 	}
@@ -42,61 +41,61 @@ func (a Adviser) Next(p health.Protection) []step.Step {
 	t := p.MainTask()
 	switch p.Status {
 	case health.Incomplete:
-		return a.runAll(source, a.complete(p))
+		return a.allOn(source, a.complete(p))
 	case health.Uncovered:
-		return a.runAll(source, "btrmesh status")
+		return a.allOn(source, hint.Status)
 	case health.Restoring:
-		return []step.Step{a.on(source, step.ResumeRollback(p.Node.Address()))}
+		return hint.List{a.on(source, step.ResumeRollback(p.Node.Address()))}
 	case health.Displaced:
-		return a.runAll(source, a.addTaskLike(t, p.DisplacedBy()))
+		return a.allOn(source, a.addTaskLike(t, p.DisplacedBy()))
 	case health.Diverged:
 		return a.forDiverged(p)
 	case health.Undecided:
-		return a.runAll(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
+		return a.allOn(source, fail.ShareUndecided(p.Name, t.Name).Hints...)
 	case health.Deleted:
 		return a.forGone(p)
 	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
-		return []step.Step{a.restore(p), a.run(verified.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", verified.Address))}
+		return hint.List{a.restore(p), a.on(verified.ID.Holder, hint.ReplicaVerify.For(verified.Address).Switch("--deep"))}
 	case health.Offline, health.SourceOffline:
 		if p.Status == health.SourceOffline && source != a.Me { // only the source knows what is mounted instead
-			return a.runAll(source, "btrmesh status")
+			return a.allOn(source, hint.Status)
 		}
-		return a.runAll(a.Me, "btrmesh pool list --all")
+		return a.allOn(a.Me, hint.PoolList.Switch("--all"))
 	default:
 		if steps := a.ForTakenOver(p); len(steps) > 0 {
 			return steps
 		}
-		return a.runAll(source, shell.Command("btrmesh task show %s", t.Name))
+		return a.allOn(source, hint.TaskShow.For(t.Name))
 	}
 }
 
 // forEmptyCopy returns the steps for a task whose patterns have left out every file.
-func (a Adviser) forEmptyCopy(t inventory.Task) []step.Step {
-	run := a.run(t.Share.Appliance, shell.Command("sudo btrmesh task run %s", t.Name))
+func (a Adviser) forEmptyCopy(t inventory.Task) hint.List {
+	run := a.on(t.Share.Appliance, hint.TaskRun.For(t.Name))
 	if !t.Settings.IgnoresFiles() {
-		return []step.Step{run}
+		return hint.List{run}
 	}
 	edit := RemovePatterns(t.Name, t.Policy)
 	if t.Settings.IgnoreCaches {
-		edit += " --ignore-caches=false"
+		edit = edit.Switch("--ignore-caches=false")
 	}
-	return []step.Step{a.run(t.Share.Appliance, edit), run.Remark("if you have corrected the patterns instead")}
+	return hint.List{a.on(t.Share.Appliance, edit), run.Remark("if you have corrected the patterns instead")}
 }
 
 // RemovePatterns returns the command that removes the patterns of a task, or of its policy if it has one.
-func RemovePatterns(taskName, policy string) string {
+func RemovePatterns(taskName, policy string) hint.Hint {
 	if policy != "" {
-		return shell.Command("sudo btrmesh policy edit %s --ignore off", policy)
+		return hint.PolicyEdit.For(policy).With("--ignore", "off")
 	}
-	return shell.Command("sudo btrmesh task edit %s --ignore off", taskName)
+	return hint.TaskEdit.For(taskName).With("--ignore", "off")
 }
 
 // ForUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.
-func (a Adviser) ForUnsent(s *sharetree.Share) []step.Step {
+func (a Adviser) ForUnsent(s *sharetree.Share) hint.List {
 	replica := cmp.Or(s.PromotedFrom, &inventory.Copy{})
 	if _, isMember := s.Tree().Member(replica.ID.Source); !isMember {
-		return a.runAll(s.Appliance, shell.Command("sudo btrmesh protect %s", s.Address()))
+		return a.allOn(s.Appliance, hint.Protect.For(s.Address()))
 	}
 	if outer := s.Parent; outer != nil && outer.WasPromotedFrom(replica.ID.Source) && len(outer.Tasks) == 0 {
 		return nil
@@ -104,43 +103,41 @@ func (a Adviser) ForUnsent(s *sharetree.Share) []step.Step {
 	writer, _ := s.Tree().Writer(replica.Route())
 	if original, isReported := s.Tree().LinkOf(writer); isReported && !s.Home.IsZero() {
 		// Unlike replica reverse, this needs neither a grant nor a working source.
-		return []step.Step{a.takeOver(original, operands(original.From)).Remark("completes the promotion")}
+		return hint.List{a.takeOver(original, operands(original.From)).Remark("completes the promotion")}
 	}
 	every := input.SecondsText(cmp.Or(replica.Settings.EverySeconds, defaultEvery))
-	return a.runAll(s.Appliance, shell.Command("sudo btrmesh replica reverse %s --every %s", replica.Address, every))
+	return a.allOn(s.Appliance, hint.ReplicaReverse.For(replica.Address).With("--every", every))
 }
 
 // addTaskLike returns the command that sends another share of the pool of t to its place.
-func (a Adviser) addTaskLike(t inventory.Task, share string) string {
+func (a Adviser) addTaskLike(t inventory.Task, share string) hint.Hint {
 	return AddTask(t.PoolName+":"+share, a.NameOf(t.Target), t.TargetPool, t.Settings)
 }
 
 // AddTask returns the command that sends a share to the place of another task, with the settings that describe that place.
-func AddTask(share, target, pool string, like task.Settings) string {
-	words := []string{
-		shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", share, target, pool, input.SecondsText(like.EverySeconds)),
-	}
+func AddTask(share, target, pool string, like task.Settings) hint.Hint {
+	add := hint.TaskAdd.For(share).With("--to", target).With("--pool", pool).With("--every", input.SecondsText(like.EverySeconds))
 	ofPlace := task.Settings{
 		LimitBytesPerSecond: like.LimitBytesPerSecond, Window: like.Window, OutsideBytesPerSecond: like.OutsideBytesPerSecond,
 		AwaySeconds: like.AwaySeconds, AwayMode: like.AwayMode,
 		WhenFull: like.WhenFull, KeepAtLeast: like.KeepAtLeast, Ignore: like.Ignore, IgnoreCaches: like.IgnoreCaches,
 	}
 	for _, s := range setting.Changed(task.Settings{}, ofPlace) {
-		words = append(words, s.Inputs[0].Flags(ofPlace)...)
+		add = add.WithFlags(s.Inputs[0].Flags(ofPlace)...)
 	}
-	return strings.Join(words, " ")
+	return add
 }
 
 // complete returns the command that gives the first missing part of an incomplete share a copy.
-func (a Adviser) complete(p health.Protection) string {
+func (a Adviser) complete(p health.Protection) hint.Hint {
 	missing := slices.Concat(p.Omits, p.BestCopy().Missing)
 	outer := p.MainTask()
 	if len(missing) == 0 {
-		return shell.Command("btrmesh task show %s", outer.Name)
+		return hint.TaskShow.For(outer.Name)
 	}
 	isPresent := func(part inventory.Part) bool { return nesting.Contains(part.Path, missing[0]) }
 	if len(p.Omits) == 0 && !slices.ContainsFunc(outer.Parts, isPresent) { // it was deleted after the snapshot
-		return shell.Command("sudo btrmesh task run %s", outer.Name)
+		return hint.TaskRun.For(outer.Name)
 	}
 	name := p.Name + "/" + missing[0]
 	for _, part := range sharetree.Select(p.Node.WithParts(), name) {
@@ -148,9 +145,9 @@ func (a Adviser) complete(p health.Protection) string {
 			switch {
 			case t.TargetPool != outer.TargetPool || t.Phase == task.Archived:
 			case t.Phase == task.Disabled:
-				return shell.Command("sudo btrmesh task enable %s", t.Name)
+				return hint.TaskEnable.For(t.Name)
 			case t.Drift == "":
-				return shell.Command("btrmesh task show %s", t.Name)
+				return hint.TaskShow.For(t.Name)
 			}
 		}
 	}
@@ -159,7 +156,7 @@ func (a Adviser) complete(p health.Protection) string {
 
 // BeforeAlarm returns the step that rolls back some shares on the appliance of s, given their addresses. If s was handed over,
 // it is read-only, so its takeover comes first.
-func (a Adviser) BeforeAlarm(s *sharetree.Share, addresses ...string) step.Step {
+func (a Adviser) BeforeAlarm(s *sharetree.Share, addresses ...string) hint.Hint {
 	for _, l := range s.Root().Links() {
 		if replica, _ := l.Replica(); l.IsInHandover() && replica.State != inventory.Promoted {
 			return a.takeOver(l, operands(l.From)).Remark("a rollback can follow")

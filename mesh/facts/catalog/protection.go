@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 // protections are the reasons to keep the snapshots of one pool regardless of any policy. The zero value
@@ -125,24 +125,24 @@ func Explain(subject string, err error) error {
 	if !ok {
 		return err
 	}
-	why, remedy := string(refusal.Objection), ""
+	why, remedy := string(refusal.Objection), hint.Hint{}
 	switch refusal.Objection {
 	case Needed:
 		why = "needed for the next run"
 	case Pinned:
-		remedy = "unpin"
+		remedy = hint.SnapshotUnpin
 	case NoRecord:
 		why = "kept because its record cannot be read"
-		remedy = "unpin"
+		remedy = hint.SnapshotUnpin
 	case Abandoned:
 		why = "the only one with work that a restore left out"
-		remedy = "acknowledge"
+		remedy = hint.SnapshotAcknowledge
 	default:
 	}
 	e := problem.Errorf(problem.CodeSnapshotProtected, "snapshot %s of %s is %s.", refusal.Snapshot, subject, why).
-		Hint(shell.Command("btrmesh snapshot list %s", subject))
-	if remedy != "" {
-		e = e.Hint(shell.Command("sudo btrmesh snapshot %s %s %s", remedy, subject, refusal.Snapshot))
+		Hint(hint.SnapshotList.For(subject))
+	if !remedy.IsZero() {
+		e = e.Hint(remedy.For(subject, refusal.Snapshot))
 	}
 	return e
 }

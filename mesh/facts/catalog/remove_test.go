@@ -140,7 +140,7 @@ func TestRefusal_NamesTheSelectedSnapshotAndItsRemedy(t *testing.T) {
 	removal, err := f.PlanReplicaRemoval(t.Context(), f.replica(), func(e Entry) bool { return e.Local == pinned.UUID })
 	f.check(err)
 	hints := problem.AsError(Explain("photos@nas-a", removal.Refusal())).Hints
-	if !slices.Contains(hints, "sudo btrmesh snapshot unpin photos@nas-a "+pinned.Dir) {
+	if !slices.Contains(hints.Strings(), "sudo btrmesh snapshot unpin photos@nas-a "+pinned.Dir) {
 		t.Errorf("the hints are %q", hints)
 	}
 }

@@ -49,7 +49,7 @@ func subjects(tree *sharetree.Tree) []Protection {
 	}
 
 	for _, s := range tree.Shares() {
-		if s.Goal != (inventory.Goal{}) {
+		if s.Goal.Share != (inventory.ShareID{}) {
 			set.add(s).Goal = s.Goal
 		}
 	}

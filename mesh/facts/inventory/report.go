@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/facts/coverage"
 	"btrmesh/state"
 )
@@ -67,7 +68,7 @@ type Goal struct {
 	Wanted   int        `json:"wanted"`
 	Local    bool       `json:"local,omitempty"`    // a copy in another pool of the source counts
 	Shortage string     `json:"shortage,omitempty"` // why the share has too few tasks
-	Hint     string     `json:"-"`                  // a command must not come from another appliance
+	Hint     hint.Hint  `json:"-"`                  // a command must not come from another appliance
 	Surplus  string     `json:"-"`                  // a task that the share does not need
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
@@ -129,7 +130,7 @@ func (keys Keys) AreInSnapshot(pool *pools.Pool, s btrfs.Share, snapshot btrfs.S
 func RefuseKeys(address string) *problem.Error {
 	return problem.Usage("%s contains the keys of btrmesh, so only a vault may get a copy of it.", address).
 		Fact("to copy it to a pool, move the state directory out of it first").
-		Hint("btrmesh vault add --help  # a copy in a vault is encrypted")
+		Hint(hint.VaultAdd.Help().Remark("a copy in a vault is encrypted"))
 }
 
 // search looks at each known path in a share. It goes through the pool, because a mount may hide files at the share's path.

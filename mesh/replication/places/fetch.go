@@ -11,9 +11,9 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -31,7 +31,7 @@ func (svc *Service) fetch(ctx context.Context, ask asker, order Order, use func(
 	key := inventory.ReplicaKey(string(from.Key) + "@" + svc.Name())
 	back := inventory.ReplicaID{Source: from.Holder, Holder: svc.Me, Pool: order.Into.UUID, Key: key}
 	if !svc.Expected.Add(back) {
-		return fail.OperationRunning("another restore of "+order.Replica.ShareName(), "")
+		return fail.OperationRunning("another restore of "+order.Replica.ShareName(), hint.Hint{})
 	}
 	defer svc.Expected.Remove(back)
 	coming, err := svc.request(ctx, ask, order)
@@ -142,20 +142,20 @@ func (svc *Service) checkSender(ctx context.Context, holder certs.ID, task strin
 		return nil
 	}
 	name := svc.Peers.NameOf(holder)
-	hint := shell.Command("on %s: btrmesh history --task %s", name, task)
+	fix := hint.History.With("--task", task).On(name)
 	report, _ := svc.Inventory.Ask(ctx, holder) // an unreachable holder has until maxSilence to return
 	for _, t := range report.Tasks {
 		if t.Name != task || t.Failure == "" {
 			continue
 		}
-		failed := problem.Errorf(problem.CodeRunFailed, "%s cannot send the snapshot: %s.", name, t.Failure).Hint(hint)
+		failed := problem.Errorf(problem.CodeRunFailed, "%s cannot send the snapshot: %s.", name, t.Failure).Hint(fix)
 		if strings.Contains(t.Failure, unreadableFile) {
 			return errors.Join(failed, ErrUnreadable)
 		}
 		return failed
 	}
 	if silence > maxSilence {
-		return problem.Errorf(problem.CodeRunFailed, "%s has sent nothing for %dm.", name, int(maxSilence.Minutes())).Hint(hint)
+		return problem.Errorf(problem.CodeRunFailed, "%s has sent nothing for %dm.", name, int(maxSilence.Minutes())).Hint(fix)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/operation"
@@ -157,7 +158,7 @@ func explainDownload(v *vaultpool.Vault, order Order, err error) error {
 		return errors.Join(failed, ErrNoSnapshot)
 	case errors.Is(err, sendstream.ErrTooMuch), errors.Is(err, syscall.ENOSPC):
 		return problem.Errorf(problem.CodeRunFailed, "pool %s has no room for snapshot %s of %s.",
-			order.Into.Name, order.Name, order.Replica.ShareName()).Hint("btrmesh space")
+			order.Into.Name, order.Name, order.Replica.ShareName()).Hint(hint.Space)
 	case vaultpool.IsDamage(err):
 		return errors.Join(failed, ErrUnreadable)
 	case errors.As(err, new(*problem.Error)), errors.Is(err, context.Canceled):

@@ -101,7 +101,7 @@ func (svc *Service) recordAfterSnapshot(t state.Task, result error) error {
 			}
 			me.FailedHooks = append(me.FailedHooks, state.FailedHook{
 				Version: state.FailedHookVersion, Pool: t.PoolName, Share: t.Share, Hook: failure.Hook, Reason: failure.Err.Error(),
-				Output: failure.Said, Command: failure.Cure, At: svc.Now(),
+				Output: failure.Said, Command: failure.Cure.String(), At: svc.Now(),
 			})
 		})
 	})

@@ -11,9 +11,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/catalog"
@@ -116,7 +116,7 @@ func (s *sending) locateReplica(ctx context.Context) error {
 	newest := entries[len(entries)-1]
 	if !newest.IsIntact() && !s.isRestore() { // its next holder would take it for an intact copy
 		return problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged, so it is not relayed.", s.task.Share).
-			Hint(shell.Command("sudo btrmesh replica repair %s", s.task.Share))
+			Hint(hint.ReplicaRepair.For(s.task.Share))
 	}
 	s.received = newest
 	s.share = btrfs.Share{

@@ -82,6 +82,7 @@ func (o outcome) advance(t state.Task, at moment) state.Task {
 	recorded := o.run
 	recorded.Code = o.failure.Code
 	recorded.Args = o.failure.Args
+	recorded.Advice = o.failure.Added()
 	switch o.ending() {
 	case postponed:
 		t.Busy = o.waitsFor()

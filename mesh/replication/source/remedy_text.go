@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 )
@@ -30,7 +31,7 @@ func NotThinned(full *problem.Error, why model.Unthinned) *problem.Error {
 	}
 	explained := withSentence(full, "It was not thinned %s.", reason)
 	if why == model.ThinAlarm { // the usual hints delete the history that a rollback may need
-		return problem.Errorf(full.Code, "%s", explained.Msg).Hint("deal with the alarm first: btrmesh status")
+		return problem.Errorf(full.Code, "%s", explained.Msg).Hint(hint.Status.Intro("deal with the alarm first"))
 	}
 	return explained
 }
@@ -83,7 +84,7 @@ func withSentence(e *problem.Error, format string, values ...any) *problem.Error
 	args := map[string]string{}
 	maps.Copy(args, e.Args)
 	args[problem.ArgAddendum] = strings.TrimSpace(args[problem.ArgAddendum] + " " + fmt.Sprintf(format, values...))
-	return problem.Explain(e.Code, args)
+	return e.WithArgs(args)
 }
 
 func withArg(e *problem.Error, name, value string) *problem.Error {
@@ -93,5 +94,5 @@ func withArg(e *problem.Error, name, value string) *problem.Error {
 	}
 	args := map[string]string{name: value}
 	maps.Copy(args, e.Args)
-	return problem.Explain(e.Code, args)
+	return e.WithArgs(args)
 }

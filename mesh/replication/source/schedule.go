@@ -228,10 +228,10 @@ func (svc *Service) inspectRoute(r route) routeState {
 // stored a setting that this one cannot parse.
 func invalidSetting(t state.Task) string {
 	if _, err := plan.ParseWindow(t.Window); t.Window != "" && err != nil {
-		return fmt.Sprintf("its window %q cannot be read; set it with sudo btrmesh task edit %s --window", t.Window, t.Name)
+		return fmt.Sprintf("its window %q cannot be read; set it again", t.Window)
 	}
 	if _, err := plan.ParseCalendar(t.Schedule); t.Schedule != "" && err != nil {
-		return fmt.Sprintf("its schedule %q cannot be read; set it with sudo btrmesh task edit %s --schedule", t.Schedule, t.Name)
+		return fmt.Sprintf("its schedule %q cannot be read; set it again", t.Schedule)
 	}
 	return ""
 }

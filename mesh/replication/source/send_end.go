@@ -163,7 +163,7 @@ func (s *sending) settle(open []state.Run) error {
 			if rec.Code == "" { // the target had not said why
 				code := map[state.RunState]string{state.Cancelled: problem.CodeRunCancelled, state.Paused: problem.CodeRunPaused}[next]
 				why := problem.Errorf(cmp.Or(code, problem.CodeConnectionLost), "the run was interrupted before the target committed it.")
-				rec.Code, rec.Args = why.Code, why.Args
+				rec.Code, rec.Args, rec.Advice = why.Code, why.Args, why.Added()
 			}
 			return nil
 		})
@@ -197,7 +197,8 @@ func (s *sending) settled(tx *state.Tx, rec *state.Run, ended wire.Ended) error 
 		}
 	}
 	rec.DataBytes = ended.DataBytes // only the target has the count after a crash or outage
-	rec.AppliedBytes, rec.Code, rec.Args = rec.StreamBytes, "", nil
+	rec.AppliedBytes = rec.StreamBytes
+	rec.Code, rec.Args, rec.Advice = "", nil, nil
 	return errors.Join(s.markFresh(tx, rec.SnapshotUUID, rec.Snapshot, fresh), s.change(tx, func(t *state.Task) {
 		t.FullRequested = t.FullRequested && rec.Kind != state.Full
 	}))
@@ -223,6 +224,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 		}
 		rec.Code = o.failure.Code
 		rec.Args = o.failure.Args
+		rec.Advice = o.failure.Added()
 		rec.Skipped = s.task.SkipBacklog
 		if !isOver {
 			return nil

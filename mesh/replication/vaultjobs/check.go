@@ -9,7 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
@@ -41,7 +41,7 @@ type CheckRequest struct {
 func (svc *Service) StartCheck(ctx context.Context, v *vaultpool.Vault, req CheckRequest) (*operation.Handle[Checked], error) {
 	job := operation.Job{
 		Kind: "check", Subject: v.PoolName(), Description: "the check of vault " + v.Name(), Options: req.ReadAll,
-		CancelHint: shell.Command("sudo btrmesh vault check %s --cancel", v.Name()),
+		CancelHint: hint.VaultCheck.For(v.Name()).Switch("--cancel"),
 	}
 	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (Checked, error) {
 		var read atomic.Int64

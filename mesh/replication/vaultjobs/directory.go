@@ -12,10 +12,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
@@ -103,7 +103,7 @@ func (svc *Service) checkMounted(dir string) error {
 	for _, point := range svc.Pools.Fstab() {
 		isAbove := point != "/" && nesting.Contains(point, dir)
 		if isAbove && isOnSameDevice(point, filepath.Dir(point)) {
-			return errNotMounted(dir, "nothing is mounted at "+point).Hint(shell.Command("sudo mount %s", point))
+			return errNotMounted(dir, "nothing is mounted at "+point).Hint(hint.Shell("sudo mount %s", point))
 		}
 	}
 	table, err := mounts.Read()

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/vault/recoverykey"
 )
@@ -25,7 +25,7 @@ func (svc *Service) Confirm(ctx context.Context, v *vaultpool.Vault, key recover
 		v = added.Vault
 	case !key.Matches(v.Key()):
 		return false, vaultpool.WrongKey(key, "that is not the recovery key of vault %s.", v.Name()).
-			Hint(shell.Command("to print the sheet again: sudo btrmesh vault sheet %s", v.Name()))
+			Hint(hint.VaultSheet.For(v.Name()).Intro("to print the sheet again"))
 	}
 	if before.IsConfirmed() || dry {
 		return before.IsConfirmed(), nil

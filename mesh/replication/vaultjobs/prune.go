@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
@@ -20,7 +20,7 @@ import (
 func (svc *Service) StartPrune(ctx context.Context, v *vaultpool.Vault, dry bool) (*operation.Handle[repo.PruneResult], error) {
 	job := operation.Job{
 		Kind: "prune", Subject: v.PoolName(), Description: "the prune of vault " + v.Name(), Options: dry,
-		CancelHint: shell.Command("sudo btrmesh vault prune %s --cancel", v.Name()),
+		CancelHint: hint.VaultPrune.For(v.Name()).Switch("--cancel"),
 	}
 	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, _ *operation.Operation) (repo.PruneResult, error) {
 		if _, err := svc.Vaults.Open(ctx, v.View(), true); err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
@@ -88,7 +88,7 @@ func (s *Session) checkTrusted() error {
 // checkTrusted fails if the copies in a vault do not count until it has passed a check.
 func checkTrusted(v *vaultpool.Vault) error {
 	name := v.Name()
-	hints := []string{shell.Command("sudo btrmesh vault check %s", name)}
+	hints := hint.List{hint.VaultCheck.For(name)}
 	switch {
 	case v.IsSuspect():
 		return fail.PoolAbsent("vault "+name+" has missing or unreadable files, and has not passed a check since", hints)

@@ -16,6 +16,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/durable"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/vault/backend"
@@ -77,7 +78,7 @@ type Added struct {
 // CheckName validates the name of a vault, which follows the rules for appliances.
 func CheckName(name string) error {
 	if err := certs.CheckName(name); err != nil {
-		return fail.BadName("a vault", name, nil, "btrmesh vault add --help")
+		return fail.BadName("a vault", name, nil, hint.VaultAdd.Help())
 	}
 	return nil
 }
@@ -198,7 +199,7 @@ func (s *Set) errNoRepository(req Request) error {
 		e = e.Fact("if its files were deleted, recover --as-of TIME brings them back")
 	}
 	if s.isTaken(req.Name) {
-		e = e.Fact("a vault called %s exists already; give a new vault another name, or remove that one", req.Name).Hint("btrmesh vault list")
+		e = e.Fact("a vault called %s exists already; give a new vault another name, or remove that one", req.Name).Hint(hint.VaultList)
 	}
 	return e
 }

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
@@ -103,8 +103,8 @@ func errKeyNeeded(req Request) error {
 
 func errOwned(req Request, owner string) error {
 	return problem.Errorf(problem.CodeVaultExists, "the vault at %s is written by %s. Only one appliance can write a vault.", req.Location, owner).
-		Fact("to stop %s from writing it and continue here, add --take-over", owner).
-		Hint(step.RecoverFrom(string(req.Location)).Intro("to restore its shares onto this appliance").String())
+		Hint(hint.Again("--take-over", "").Introf("to stop %s from writing it and continue here", owner)).
+		Hint(step.RecoverFrom(string(req.Location)).Intro("to restore its shares onto this appliance"))
 }
 
 func (s *Set) withID(id format.ID) *Vault {
@@ -119,7 +119,7 @@ func (s *Set) withID(id format.ID) *Vault {
 // checkIdentity fails if a request names a vault other than the known one that is at its location.
 func (s *Set) checkIdentity(req Request, known *Vault) error {
 	if known != nil && req.Name != "" && req.Name != known.name {
-		return problem.Errorf(problem.CodeVaultExists, "the vault at %s is called %s here.", req.Location, known.name).Hint("btrmesh vault list")
+		return problem.Errorf(problem.CodeVaultExists, "the vault at %s is called %s here.", req.Location, known.name).Hint(hint.VaultList)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (s *Set) checkIdentity(req Request, known *Vault) error {
 func (s *Set) checkFreeName(req Request) error {
 	if s.Named(req.Name) != nil {
 		return problem.Errorf(problem.CodeVaultExists, "another vault is called %s.", req.Name).
-			Hint(shell.Command("sudo btrmesh vault add OTHER-NAME %s --take-over", string(req.Location)))
+			Hint(hint.VaultAdd.ForBlank("OTHER-NAME").For(string(req.Location)).Switch("--take-over"))
 	}
 	return req.CheckName(req.Name)
 }

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/vault/format"
@@ -231,7 +232,7 @@ func (v *Vault) checkAllListed(isListed func(format.ID) bool) error {
 	isMissing := func(s snapshot) bool { return s.Presence == missing || s.Presence == present && !isListed(s.File) }
 	if slices.ContainsFunc(v.allSnapshots(), isMissing) {
 		return problem.Errorf(problem.CodeReplicaDamaged, "snapshots are missing from vault %s, so it is not pruned.", v.name).
-			Hint(shell.Command("sudo btrmesh vault check %s", v.name))
+			Hint(hint.VaultCheck.For(v.name))
 	}
 	return nil
 }

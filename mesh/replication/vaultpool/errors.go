@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
 	"btrmesh/internal/step"
 	"btrmesh/vault/backend"
@@ -45,74 +45,74 @@ func isUnwritable(err error) bool {
 }
 
 // describe returns a sentence, without its full stop, and hints for an error that keeps the vault from being used.
-func (v *Vault) describe(err error) (problem string, hints []string) {
+func (v *Vault) describe(err error) (problem string, hints hint.List) {
 	problem, hints = v.diagnose(err)
 	if isUnwritable(err) { // it is there
 		return problem, hints
 	}
-	return problem, step.Append(hints, step.ForgetVault(v.name))
+	return problem, hints.Append(step.ForgetVault(v.name))
 }
 
 // diagnose is describe without the last resort.
-func (v *Vault) diagnose(err error) (problem string, hints []string) {
+func (v *Vault) diagnose(err error) (problem string, hints hint.List) {
 	state := v.State()
 	location := string(state.Location)
-	addAgain := shell.Command("sudo btrmesh vault add %s %s", v.name, location)
-	check := shell.Command("sudo btrmesh vault check %s", v.name)
+	addAgain := hint.VaultAdd.For(v.name, location)
+	check := hint.VaultCheck.For(v.name)
 	isMissing := errors.Is(err, repo.ErrNoRepository) || errors.Is(err, backend.ErrUnavailable)
 	switch {
 	case errors.Is(err, errTakenOver):
 		return fmt.Sprintf("vault %s has been taken over by %s, so nothing is written to it", v.name, state.TakenOverBy),
-			[]string{"to take it back: " + addAgain + " --take-over"}
+			hint.List{addAgain.Switch("--take-over").Intro("to take it back")}
 	case isOtherVault(err) && state.Location.Kind() == AtFriend:
 		return fmt.Sprintf("your friend's appliance has another vault in the place of vault %s, as after a change of its disk", v.name),
-			[]string{"ask your friend whether the right disk is mounted", "to continue with the vault that is there: " + addAgain}
+			hint.List{hint.Say("ask your friend whether the right disk is mounted"), addAgain.Intro("to continue with the vault that is there")}
 	case errors.Is(err, repo.ErrNoRepository) && state.Location.Kind() == AtFriend:
-		return fmt.Sprintf("vault %s is gone from your friend's appliance", v.name), []string{
-			"if your friend's disk was replaced, to copy everything again: " + addAgain,
-			step.RecoverFrom(location).With(step.AsOf, "TIME").Intro("if an attacker has deleted it").String(),
+		return fmt.Sprintf("vault %s is gone from your friend's appliance", v.name), hint.List{
+			addAgain.Intro("if your friend's disk was replaced, to copy everything again"),
+			step.RecoverFrom(location).WithBlank("--as-of", "TIME").Intro("if an attacker has deleted it"),
 		}
 	case isOtherVault(err):
-		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), []string{"btrmesh vault list"}
+		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), hint.List{hint.VaultList}
 	case errors.Is(err, stall.ErrSilent):
 		return fmt.Sprintf("vault %s cannot be used: the file system at %s does not answer", v.name, location),
-			[]string{"sudo dmesg | tail", "once its disk or server works again: " + check}
+			hint.List{hint.Shell("sudo dmesg | tail"), check.Intro("once its disk or server works again")}
 	case errors.Is(err, backend.ErrReadOnly) && state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s cannot be written, because the file system at %s is read-only", v.name, location),
-			append(fail.RemountHints(cmp.Or(v.Status().mountPoint, location)), "once it is writable: sudo btrmesh sync")
+			append(fail.RemountHints(cmp.Or(v.Status().mountPoint, location)), hint.Sync.Intro("once it is writable"))
 	case errors.Is(err, backend.ErrReadOnly) && state.Location.Kind() == AtFriend:
 		return fmt.Sprintf("vault %s cannot be written, because your friend's disk is read-only", v.name),
-			[]string{"ask your friend to run: btrmesh status", "once it is writable: sudo btrmesh sync"}
+			hint.List{hint.Status.ForOthers().Intro("ask your friend to run"), hint.Sync.Intro("once it is writable")}
 	case isUnwritable(err):
-		return fmt.Sprintf("vault %s cannot be written: %.300s", v.name, err), []string{
-			"once it is writable and has room: sudo btrmesh sync",
-			shell.Command("to continue with a writable copy of its files: sudo btrmesh vault add %s LOCATION", v.name),
+		return fmt.Sprintf("vault %s cannot be written: %.300s", v.name, err), hint.List{
+			hint.Sync.Intro("once it is writable and has room"),
+			hint.VaultAdd.For(v.name).ForBlank("LOCATION").Intro("to continue with a writable copy of its files"),
 		}
 	case isMissing && state.Location.IsDirectory():
-		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), []string{"sudo mount -a", check}
+		return fmt.Sprintf("vault %s is not at %s; its disk may not be mounted", v.name, location), hint.List{hint.Shell("sudo mount -a"), check}
 	case isOutage(err) && state.Location.Kind() == AtFriend:
 		withoutAddress, _, _ := strings.Cut(location, "@")
-		moved := shell.Command("if your friend's address has changed: sudo btrmesh vault add %s %s@ADDRESS", v.name, withoutAddress)
+		moved := hint.VaultAdd.For(v.name, withoutAddress+"@ADDRESS").Intro("if your friend's address has changed")
 		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), append(slices.Clone(friendHints), check, moved)
 	case errors.As(err, new(*sftp.HostKeyError)):
 		return fmt.Sprintf("vault %s is not used, because its server was reinstalled or another machine poses as it: %.300s", v.name, err),
-			[]string{
-				"to see the true fingerprints, run this on the server: " + showFingerprints,
-				"if the new one is among them: " + addAgain + " --host-key FINGERPRINT",
+			hint.List{
+				hint.Shell(showFingerprints).ForOthers().Intro("to see the true fingerprints, run this on the server"),
+				addAgain.WithBlank("--host-key", "FINGERPRINT").Intro("if the new one is among them"),
 			}
 	case errors.Is(err, sftp.ErrLoginRefused):
-		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{"to install its key or enter a password: " + addAgain}
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), hint.List{addAgain.Intro("to install its key or enter a password")}
 	case errors.Is(err, backend.ErrDenied) && state.Location.Kind() == OnSSHServer:
-		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{"once the account may use the directory: " + check}
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), hint.List{check.Intro("once the account may use the directory")}
 	case errors.Is(err, backend.ErrUntrusted):
-		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --cacert FILE"}
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), hint.List{addAgain.WithBlank("--cacert", "FILE")}
 	case errors.Is(err, rest.ErrAppendOnly):
 		return fmt.Sprintf("vault %s cannot be used: %v", v.name, rest.ErrAppendOnly),
-			[]string{"once the server allows deleting: sudo btrmesh sync"}
+			hint.List{hint.Sync.Intro("once the server allows deleting")}
 	case errors.Is(err, backend.ErrDenied) && !state.Location.IsDirectory():
-		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{addAgain + " --credentials FILE"}
+		return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), hint.List{addAgain.WithBlank("--credentials", "FILE")}
 	}
-	return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), []string{check}
+	return fmt.Sprintf("vault %s cannot be used: %.300s", v.name, err), hint.List{check}
 }
 
 // Error is an error for users that keeps its cause.
@@ -144,17 +144,17 @@ func (v *Vault) explain(err error) error {
 		return &Error{outdated, err}
 	case errors.Is(err, repo.ErrDamaged):
 		return &Error{problem.Errorf(problem.CodeReplicaDamaged, "vault %s has damaged snapshots whose data cannot be told from unused data.", v.name).
-			Fact("if a check and the next run do not repair them, delete them").Hint(shell.Command("sudo btrmesh vault check %s", v.name)), err}
+			Fact("if a check and the next run do not repair them, delete them").Hint(hint.VaultCheck.For(v.name)), err}
 	case errors.Is(err, backend.ErrTooLarge):
 		return &Error{problem.Errorf(problem.CodeRunFailed, "vault %s has refused a file: %v.", v.name, backend.ErrTooLarge).
-			Fact(raiseSizeLimit).Hint("once the limit is removed: sudo btrmesh sync"), err}
+			Fact(raiseSizeLimit).Hint(hint.Sync.Intro("once the limit is removed")), err}
 	case errors.Is(err, rest.ErrDiskFull):
 		return &Error{problem.Errorf(problem.CodeNoSpace, "vault %s is full, because your friend's disk is. Ask your friend to free space.", v.name).
-			Hint("ask your friend to run: btrmesh space"), err}
+			Hint(hint.Space.ForOthers().Intro("ask your friend to run")), err}
 	case errors.Is(err, backend.ErrFull) && v.State().Location.Kind() == AtFriend:
 		full := problem.Errorf(problem.CodeNoSpace, "vault %s is full. Ask your friend for a larger quota.", v.name).
 			Fact("deleted files count until they expire, so keeping fewer snapshots helps only then").
-			Hint("ask your friend to run: btrmesh guest limit NAME --quota SIZE")
+			Hint(hint.GuestLimit.ForBlank("NAME").WithBlank("--quota", "SIZE").ForOthers().Intro("ask your friend to run"))
 		return &Error{full, err}
 	case errors.Is(err, backend.ErrFull):
 		return &Error{fail.VaultFull(v.name), err}

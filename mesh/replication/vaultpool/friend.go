@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/stream"
 	"btrmesh/stream/gateway"
@@ -24,10 +24,10 @@ import (
 const friendScheme = "friend:"
 
 // friendHints find out why a friend's appliance refuses or does not answer.
-var friendHints = []string{
-	"to see whether its disk is there, ask your friend to run: btrmesh status",
-	"to see whether you are its guest, ask your friend to run: btrmesh guest list",
-	"to see whether it is connected to its gateway, ask your friend to run: btrmesh gateway status",
+var friendHints = hint.List{
+	hint.Status.ForOthers().Intro("to see whether its disk is there, ask your friend to run"),
+	hint.GuestList.ForOthers().Intro("to see whether you are its guest, ask your friend to run"),
+	hint.GatewayStatus.ForOthers().Intro("to see whether it is connected to its gateway, ask your friend to run"),
 }
 
 // friend is an appliance that hosts a vault.
@@ -81,8 +81,8 @@ func (s *Set) suggestKnownVaults(req Request, refusal *problem.Error) *problem.E
 		"without the key, ask your friend to end your access and to host the directory again")
 	for _, v := range s.All() {
 		if v.name != req.Name && isAtSameFriend(v.State().Location, req.Location) {
-			hint := shell.Command("if the code is for vault %s: sudo btrmesh vault add %s %s", v.name, v.name, string(req.Location))
-			refusal.Hints = slices.Concat([]string{hint}, refusal.Hints)
+			fix := hint.VaultAdd.For(v.name, string(req.Location)).Introf("if the code is for vault %s", v.name)
+			refusal.Hints = slices.Concat(hint.List{fix}, refusal.Hints)
 		}
 	}
 	return refusal

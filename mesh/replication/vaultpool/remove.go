@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/durable"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 )
 
 // Remove forgets a vault and its key. The repository stays as it is.
@@ -74,7 +75,7 @@ func (v *Vault) awaitIdle(ctx context.Context) error {
 
 func (v *Vault) checkIdle() error {
 	if v.Status().Sessions > 0 {
-		return fail.OperationRunning("work on vault "+v.name, "btrmesh status")
+		return fail.OperationRunning("work on vault "+v.name, hint.Status)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/vault/backend"
@@ -148,5 +149,5 @@ func checkFirstRevival(known *Vault, req Request) error {
 		known.name, first.In(req.AsOf.Location()).Format(time.DateTime)).
 		Fact("a snapshot from before that time is still in the vault, so a rollback can return to it").
 		Fact("for a later time, recover on another appliance, or on this one with a new state directory and without the restored shares").
-		Hint("btrmesh snapshot list SHARE")
+		Hint(hint.SnapshotList.ForBlank("SHARE"))
 }

@@ -3,7 +3,7 @@ package vaultpool
 import (
 	"context"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/vault/repo"
 )
 
@@ -26,13 +26,13 @@ func (v *Vault) Unlock(ctx context.Context, dry bool) (result repo.Unlocked, err
 }
 
 // UnlockHint returns the hint that removes the lock which kept the last probe from reading the vault, or "".
-func (v *Vault) UnlockHint() string {
+func (v *Vault) UnlockHint() hint.Hint {
 	if lock := v.Status().lock; lock == nil || !lock.IsAppliance {
-		return ""
+		return hint.Hint{}
 	}
 	return unlockHint(v.name)
 }
 
-func unlockHint(vault string) string {
-	return shell.Command("if that appliance is lost: sudo btrmesh vault unlock %s", vault)
+func unlockHint(vault string) hint.Hint {
+	return hint.VaultUnlock.For(vault).Intro("if that appliance is lost")
 }

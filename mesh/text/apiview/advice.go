@@ -1,15 +1,15 @@
 package apiview
 
 import (
-	"btrmesh/internal/step"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/facts/sharetree"
 )
 
 // FailureHints returns the hints for a task whose run has failed with the hints ofError.
-func (svc *Service) FailureHints(l sharetree.Link, ofError []string) []string {
+func (svc *Service) FailureHints(l sharetree.Link, ofError hint.List) hint.List {
 	steps, areComplete := svc.Adviser.ForFailure(l)
 	if areComplete {
-		return step.Hints(steps...)
+		return steps
 	}
-	return append(step.Hints(steps...), ofError...)
+	return append(steps, ofError...)
 }

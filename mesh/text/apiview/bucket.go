@@ -1,6 +1,7 @@
 package apiview
 
 import (
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -21,9 +22,9 @@ func BucketConditions(v *vaultpool.Vault) (list []control.Condition) {
 	if state.ExaminedAt.IsZero() {
 		return nil
 	}
-	const examine = "after changing the bucket's settings or permissions, to read them again: sudo btrmesh doctor"
-	add := func(code, level, hint, text string) {
-		list = append(list, Condition(code, v.PoolName(), level, []string{hint}, "vault %s %s.", v.Name(), text))
+	examine := hint.Doctor.Intro("after changing the bucket's settings or permissions, to read them again")
+	add := func(code, level string, fix hint.Hint, text string) {
+		list = append(list, Condition(code, v.PoolName(), level, hint.List{fix}, "vault %s %s.", v.Name(), text))
 	}
 	p := state.Protection
 	if level, text := JudgeProtection(p); level != control.Note {
@@ -38,7 +39,7 @@ func BucketConditions(v *vaultpool.Vault) (list []control.Condition) {
 			"is in a bucket whose lifecycle rule archives files that are still in use, so that they cannot be read; remove that rule")
 	}
 	if state.LocksProblem != "" && p.Lock != s3.LockNone {
-		add(CodeVaultLocks, control.Degraded, shell.Command("to try again: sudo btrmesh vault add %s %s", v.Name(), string(state.Location)),
+		add(CodeVaultLocks, control.Degraded, hint.VaultAdd.For(v.Name(), string(state.Location)).Intro("to try again"),
 			"has files whose Object Lock runs out, because it cannot be renewed: "+shell.Plain(state.LocksProblem))
 	}
 	return list

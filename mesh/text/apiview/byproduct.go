@@ -3,9 +3,8 @@ package apiview
 import (
 	"fmt"
 	"slices"
-	"strings"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/plan"
@@ -16,20 +15,20 @@ import (
 )
 
 // KeepHint returns the command that names a by-product in a policy like the one that skips it.
-func (svc *Service) KeepHint(b policy.ByProduct) string {
+func (svc *Service) KeepHint(b policy.ByProduct) hint.Hint {
 	name := plan.TaskName(b.Share.Name, "kept", func(string) bool { return false })
-	words := []string{shell.Command("to keep it: sudo btrmesh policy add %s --share %s --every %s",
-		name, placement.Literal(b.Share.PoolName+":"+b.Share.Name), input.SecondsText(b.Policy.Settings.EverySeconds))}
+	keep := hint.PolicyAdd.For(name).With("--share", placement.Literal(b.Share.PoolName+":"+b.Share.Name)).
+		With("--every", input.SecondsText(b.Policy.Settings.EverySeconds))
 	if len(b.Policy.Targets) == 0 {
-		words = append(words, fmt.Sprintf("--copies %d", b.Policy.Copies))
+		keep = keep.With("--copies", fmt.Sprint(b.Policy.Copies))
 	}
 	if b.Policy.Settings.MayBeAway() {
-		words = append(words, shell.Command("--away %s", setting.AwayText(b.Policy.Settings)))
+		keep = keep.With("--away", setting.AwayText(b.Policy.Settings))
 	}
 	for _, to := range svc.placesFor(b) {
-		words = append(words, shell.Command("--to %s", svc.Target(to)))
+		keep = keep.With("--to", svc.Target(to))
 	}
-	return strings.Join(words, " ")
+	return keep.Intro("to keep it")
 }
 
 // placesFor returns the targets of the policy that skips b. If all are unplugged, it prefers a place that is at hand and

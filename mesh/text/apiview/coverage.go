@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
@@ -16,11 +17,11 @@ import (
 // Finding returns the warning about files that the copies of a share lack. It is a notice while there are none.
 func Finding(f coverage.Finding) control.Condition {
 	dismissal := f.Dismissal()
-	accept := shell.Command("sudo btrmesh notice dismiss %s %s  # if those files need no copy", dismissal.Code, dismissal.Subject)
+	accept := hint.NoticeDismiss.For(dismissal.Code, dismissal.Subject).Remark("if those files need no copy")
 	c := Condition(dismissal.Code, dismissal.Subject, control.Degraded, append(findingHints(f), accept), "%s.", FindingText(f))
 	if f.Content != coverage.UncopiedFiles {
 		c.Level = control.Note
-		c.Hints = []string{shell.Command("sudo btrmesh notice dismiss %s %s  # if files there never need a copy", dismissal.Code, dismissal.Subject)}
+		c.Hints = hint.List{hint.NoticeDismiss.For(dismissal.Code, dismissal.Subject).Remark("if files there never need a copy")}
 	}
 	c.Scope.Evidence = dismissal.Text
 	return c
@@ -60,19 +61,19 @@ func FindingText(f coverage.Finding) string {
 	}
 }
 
-func findingHints(f coverage.Finding) []string {
-	protect := shell.Command("sudo btrmesh protect %s  # copies it as a share of its own", f.Other.Address())
+func findingHints(f coverage.Finding) hint.List {
+	protect := hint.Protect.For(f.Other.Address()).Remark("copies it as a share of its own")
 	switch {
 	case f.Ignored.Pattern != "":
-		return []string{advice.RemovePatterns(f.Ignored.Task, f.Ignored.Policy) + "  # or narrow that pattern"}
+		return hint.List{advice.RemovePatterns(f.Ignored.Task, f.Ignored.Policy).Remark("or narrow that pattern")}
 	case f.Kind == coverage.ReplacedChanged && f.Other.Path != "" && f.Share.Path != "":
-		return []string{shell.Command("to see the differences: sudo diff -rq %s %s", f.Other.Path, f.Share.Path), protect}
+		return hint.List{hint.Shell("sudo diff -rq %s %s", f.Other.Path, f.Share.Path).Intro("to see the differences"), protect}
 	case f.Kind == coverage.ReplacedChanged, f.Kind == coverage.MountInside && f.Other.Name != "":
-		return []string{protect}
+		return hint.List{protect}
 	case f.Kind == coverage.MountInside:
-		return []string{shell.Command("findmnt %s  # to have its files copied, move them into a share", f.Mount.Path)}
+		return hint.List{hint.Shell("findmnt", f.Mount.Path).Remark("to have its files copied, move them into a share")}
 	}
-	return []string{MountHint(f)}
+	return hint.List{MountHint(f)}
 }
 
 // UncopiedText describes the data that is in no share, in a sentence without its full stop. It is empty if there is none.

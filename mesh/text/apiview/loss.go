@@ -2,11 +2,10 @@ package apiview
 
 import (
 	"slices"
-	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -87,7 +86,7 @@ func (svc *Service) settingsChange(c *loss.Change, reaches map[task.Settings]flo
 		Task: c.Task, Before: c.Before, After: c.After, BeforeSeconds: reaches[c.Before], AfterSeconds: reaches[c.After],
 		ReducesRetention: reducesRetention(c),
 	}
-	var flags []string
+	var flags []hint.Flag
 	for _, s := range c.Kept {
 		// Some of its own rules remain beside the wanted ones, but its history is no longer than those.
 		if s.Key == task.KeyKeepTarget && !s.Equal(c.Before, c.After) && reaches[c.After] <= reaches[c.Wanted] {
@@ -97,7 +96,7 @@ func (svc *Service) settingsChange(c *loss.Change, reaches map[task.Settings]flo
 		flags = append(flags, s.Input(c.Wanted).Flags(c.Wanted)...)
 	}
 	if len(flags) > 0 {
-		shown.Hint = shell.Command("sudo btrmesh task edit %s ", c.Task) + strings.Join(flags, " ")
+		shown.Hint = hint.TaskEdit.For(c.Task).WithFlags(flags...)
 	}
 	return shown
 }

@@ -4,41 +4,40 @@ import (
 	"path"
 	"slices"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/facts/coverage"
 )
 
 // MountHint returns the command that makes the missing or wrong mount of f show its share.
-func MountHint(f coverage.Finding) string {
+func MountHint(f coverage.Finding) hint.Hint {
 	at := f.Mount.Path
 	switch {
 	case f.Kind == coverage.NotMounted: // Rockstor may mount it first
-		return shell.Command("for clients to see it: sudo mountpoint -q %s || sudo mount --bind -o X-mount.mkdir %s %[1]s", at, f.Share.Path)
+		return hint.Shell("sudo mountpoint -q %s || sudo mount --bind -o X-mount.mkdir %s %s", at, f.Share.Path, at).Intro("for clients to see it")
 	case f.Kind == coverage.SavedUnmounted: // a mount would hide the files
-		return shell.Command("sudo chattr -f -i %s; sudo mv -T --backup=numbered %[1]s %s && "+
-			"sudo mount --bind -o X-mount.mkdir %s %[1]s  # stop its clients first",
-			at, path.Join(f.Share.Path, "saved-while-unmounted"), f.Share.Path)
+		return hint.Shell("sudo chattr -f -i %s; sudo mv -T --backup=numbered %[1]s %s && sudo mount --bind -o X-mount.mkdir %s %[1]s",
+			at, path.Join(f.Share.Path, "saved-while-unmounted"), f.Share.Path).Remark("stop its clients first")
 	case at == "/":
-		return "findmnt /  # the next start of the system ends this"
+		return hint.Shell("findmnt /").Remark("the next start of the system ends this")
 	case f.Share.Path == "" || f.Mount.Folder == "":
-		return shell.Command("findmnt %s  # unmount it, and mount the share there again", at)
+		return hint.Shell("findmnt", at).Remark("unmount it, and mount the share there again")
 	}
-	bind := "sudo mount --bind "
+	bind := hint.Shell("sudo mount --bind")
 	if f.Mount.ReadOnly {
-		bind += "-o ro "
+		bind = hint.Shell("sudo mount --bind -o ro")
 	}
-	bind += shell.Words([]string{path.Join(f.Share.Path, f.Mount.Folder), at})
-	return afterUnmount(slices.Concat(f.Snapshots, []string{at}), bind) + "  # stop its clients first"
+	bind = bind.For(path.Join(f.Share.Path, f.Mount.Folder), at)
+	return afterUnmount(slices.Concat(f.Snapshots, []string{at}), bind).Remark("stop its clients first")
 }
 
 // DeleteHint returns the hint for a command that deletes a subvolume with the given mounts.
-func DeleteHint(mountPoints []string, command string) string {
-	return "when you no longer need it: " + afterUnmount(mountPoints, command)
+func DeleteHint(mountPoints []string, command hint.Hint) hint.Hint {
+	return afterUnmount(mountPoints, command).Intro("when you no longer need it")
 }
 
-func afterUnmount(mountPoints []string, command string) string {
+func afterUnmount(mountPoints []string, command hint.Hint) hint.Hint {
 	if len(mountPoints) == 0 {
 		return command
 	}
-	return "sudo umount " + shell.Words(mountPoints) + " && " + command
+	return hint.Shell("sudo umount", mountPoints...).Then(command)
 }

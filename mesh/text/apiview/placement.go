@@ -8,10 +8,10 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/placement"
@@ -34,71 +34,74 @@ func (svc *Service) onlyPoolOf(member certs.ID) string {
 }
 
 // Shortage says why a share lacks a copy, and which command ends that. Both are empty without a shortage.
-func (svc *Service) Shortage(g placement.Goal) (trouble, hint string) {
+func (svc *Service) Shortage(g placement.Goal) (trouble string, fix hint.Hint) {
 	s := g.Shortage
 	if s.Cause == placement.NoShortage {
-		return "", ""
+		return "", hint.Hint{}
 	}
 	holder := svc.Peers.NameOf(s.Holder)
-	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", holder, cmp.Or(s.Pool, svc.onlyPoolOf(s.Holder), "POOL"), svc.Name())
+	allow := hint.PoolAllow.ForBlank("POOL").For(svc.Name()).On(holder)
+	if pool := cmp.Or(s.Pool, svc.onlyPoolOf(s.Holder)); pool != "" {
+		allow = hint.PoolAllow.For(pool, svc.Name()).On(holder)
+	}
 	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
 		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
 			return "vault " + vault + " has not been added to this appliance",
-				step.RecoverFrom(step.Location).Remark(shell.Command("see the sheet of vault %s", vault)).String()
+				step.RecoverFromAny().Remark("see the sheet of vault " + vault)
 		}
-		return "vault " + vault + " is not available", "btrmesh vault list"
+		return "vault " + vault + " is not available", hint.VaultList
 	}
 	switch s.Cause {
 	case placement.Drained:
 		return "no further appliance is available, and " + holder + " is drained",
-			shell.Command("sudo btrmesh appliance drain %s --undo", holder)
+			hint.ApplianceDrain.For(holder).Switch("--undo")
 	case placement.Untrusted:
 		return holder + " is not trusted with this appliance's files",
-			shell.Command("sudo btrmesh appliance trust %s  # its administrator can then read them", holder)
+			hint.ApplianceTrust.For(holder).Remark("its administrator can then read them")
 	case placement.TargetGone:
 		return "a target of the policy was removed or drained",
-			shell.Command("sudo btrmesh policy edit %s --copies %s", g.Policy, strconv.Itoa(g.Wanted))
+			hint.PolicyEdit.For(g.Policy).With("--copies", strconv.Itoa(g.Wanted))
 	case placement.TaskDisabled:
-		return s.Task + " is disabled", shell.Command("sudo btrmesh task enable %s", s.Task)
+		return s.Task + " is disabled", hint.TaskEnable.For(s.Task)
 	case placement.Offline:
 		if svc.Peers.Get(s.Holder).Unreachable {
 			return holder + " is unreachable", svc.Unreachable(s.Holder).Hints[0]
 		}
-		return holder + " is offline", shell.Command("btrmesh ping %s", holder)
+		return holder + " is offline", hint.Ping.For(holder)
 	case placement.NotGranted:
 		if s.Holder == svc.Me { // which needs no grant
-			return "the backup disk" + say.Prefixed(" ", s.Pool) + " is not available", "btrmesh pool list  # mount the disk"
+			return "the backup disk" + say.Prefixed(" ", s.Pool) + " is not available", hint.PoolList.Remark("mount the disk")
 		}
 		return holder + " has not granted a usable pool", allow
 	case placement.ShareRefused:
-		return holder + " does not accept this share", allow + shell.Command(" --add-share %s", g.Share.Name)
+		return holder + " does not accept this share", allow.With("--add-share", g.Share.Name)
 	case placement.PartRefused:
 		return "the grant on " + holder + " is for exact names and does not include nested subvolumes; list each one",
-			allow + shell.Command(" --add-share %s", g.Share.Name)
+			allow.With("--add-share", g.Share.Name)
 	case placement.NoRoom:
-		return holder + " has no room for ~" + quantity.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
+		return holder + " has no room for ~" + quantity.IEC.Size(g.Share.Size), hint.PoolList.With("--on", holder)
 	case placement.SamePool:
 		return "the share is in pool " + s.Pool + " itself, and a copy needs another disk",
-			shell.Command("btrmesh policy show %s  # name another target, or exclude the share, with policy edit", g.Policy)
+			hint.PolicyShow.For(g.Policy).Remark("name another target, or exclude the share, with policy edit")
 	case placement.KeysInShare:
 		return "it contains the keys of btrmesh, so only a vault may get a copy of it",
-			shell.Command("sudo btrmesh task archive %s", s.Task)
+			hint.TaskArchive.For(s.Task)
 	case placement.Failed:
 		failure := problem.AsError(s.Err)
-		return strings.TrimSuffix(failure.Msg, "."), cmp.Or(failure.Hints...)
+		return strings.TrimSuffix(failure.Msg, "."), hint.First(failure.Hints...)
 	default:
 		return "no further appliance is available", svc.furtherPlaceHint(g)
 	}
 }
 
 // furtherPlaceHint prefers a place that exists to an appliance that the owner may not have.
-func (svc *Service) furtherPlaceHint(g placement.Goal) string {
+func (svc *Service) furtherPlaceHint(g placement.Goal) hint.Hint {
 	if len(svc.Peers.Others()) == 0 && g.Wanted == 1 {
 		if unused := svc.Destinations([]string{g.Share.PoolName}); len(unused) > 0 {
-			return say.ProtectHints(unused)[0] + shell.Command(" --policy %s", g.Policy)
+			return say.ProtectHints(unused)[0].With("--policy", g.Policy)
 		}
 	}
-	return "sudo btrmesh pair invite"
+	return hint.PairInvite
 }
 
 // lacksPlace reports whether this appliance is known to have no pool or vault of that name.

@@ -8,10 +8,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/health"
@@ -126,12 +126,12 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 	return shown
 }
 
-// On prefixes a hint with the appliance to run it on, unless that is this one.
-func (svc *Service) On(id certs.ID, command string) string {
+// On gives a hint the appliance to run it on, unless that is this one.
+func (svc *Service) On(id certs.ID, command hint.Hint) hint.Hint {
 	if id == svc.Me {
 		return command
 	}
-	return "on " + svc.Peers.NameOf(id) + ": " + command
+	return command.On(svc.Peers.NameOf(id))
 }
 
 // Place names the appliance and pool of a copy.
@@ -150,13 +150,13 @@ func (svc *Service) ShareCondition(p health.Protection) control.Condition {
 	}
 	code, subject := "share."+string(p.Status), source+":"+p.PoolName+":"+p.Name
 	if t, ignoresAll := p.IgnoringTask(); ignoresAll {
-		return Condition(code, subject, Level(p.Severity), step.Hints(svc.Adviser.Next(p)...),
+		return Condition(code, subject, Level(p.Severity), svc.Adviser.Next(p),
 			"%s has an empty copy on %s:%s, because the patterns leave out every file.", name, source, t.TargetPool)
 	}
-	if problem, hint := svc.goalProblem(p); problem != "" {
-		return Condition(code, subject, Level(p.Severity), []string{hint}, "%s: %s.", name, problem)
+	if problem, fix := svc.goalProblem(p); problem != "" {
+		return Condition(code, subject, Level(p.Severity), hint.List{fix}, "%s: %s.", name, problem)
 	}
-	return Condition(code, subject, Level(p.Severity), step.Hints(svc.Adviser.Next(p)...), "%s %s.", name, svc.shareProblem(p))
+	return Condition(code, subject, Level(p.Severity), svc.Adviser.Next(p), "%s %s.", name, svc.shareProblem(p))
 }
 
 // SourceName names the appliance of a share in a sentence. For one that was never a member, the copies tell the name.

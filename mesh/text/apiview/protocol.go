@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
@@ -14,7 +15,7 @@ const CodeIncompatible = "appliance.incompatible"
 
 // IncompatibleCondition says which appliance to upgrade so that p and this one can replicate.
 func IncompatibleCondition(p control.Appliance) control.Condition {
-	hints := []string{"btrmesh version --all"}
+	hints := hint.List{hint.Version.Switch("--all")}
 	if ours := wire.Protocol().Max; p.Protocol > int64(ours) {
 		return Condition(CodeIncompatible, p.Name, control.Degraded, hints,
 			"%s speaks protocol %d, this daemon needs %d: upgrade btrmesh on this appliance.", p.Name, p.Protocol, ours)

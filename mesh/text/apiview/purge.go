@@ -1,9 +1,9 @@
 package apiview
 
 import (
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
 )
@@ -30,7 +30,7 @@ func (svc *Service) Purged(p space.Purge) control.Purged {
 	for _, share := range p.ReadOnly {
 		readOnly := control.ReadOnlyShare{Share: share.Name}
 		if share.Path != "" {
-			readOnly.Command = shell.Command("sudo btrfs property set -ts %s ro false", share.Path)
+			readOnly.Command = hint.Shell("sudo btrfs property set -ts %s ro false", share.Path)
 		}
 		shown.ReadOnlyShares = append(shown.ReadOnlyShares, readOnly)
 	}
@@ -40,7 +40,7 @@ func (svc *Service) Purged(p space.Purge) control.Purged {
 		shown.Blocked = true
 	case len(p.Skipped) > 0:
 		shown.Error = problem.Errorf(problem.CodePoolAbsent, "the purge leaves out %s.", quantity.Count(int64(len(p.Skipped)), "pool")).
-			Hint("btrmesh pool list")
+			Hint(hint.PoolList)
 		for _, gap := range p.Skipped {
 			shown.Error = shown.Error.Fact("%s", gap.Reason)
 		}

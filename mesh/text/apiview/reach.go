@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/gateways"
 	"btrmesh/mesh/core/control"
 	"btrmesh/stream"
@@ -33,11 +33,11 @@ func (svc *Service) Unreachable(id certs.ID) control.Condition {
 	switch {
 	case len(svc.Peers.GatewaysOf(id)) > 0:
 		c.Text += fmt.Sprintf(" No gateway connects them: its TCP port may be closed, or %s may need an upgrade.", name)
-		c.Hints = []string{"btrmesh gateway status", svc.On(id, "btrmesh gateway status")}
+		c.Hints = hint.List{hint.GatewayStatus, svc.On(id, hint.GatewayStatus)}
 	case hasCandidate:
-		c.Hints = []string{svc.On(candidate, "sudo btrmesh gateway on")}
+		c.Hints = hint.List{svc.On(candidate, hint.GatewayOn)}
 	}
-	c.Hints = append(c.Hints, shell.Command("if it has a forwarded port or a VPN address: sudo btrmesh appliance address %s add HOST", name))
+	c.Hints = append(c.Hints, hint.ApplianceAddress.For(name, "add").ForBlank("HOST").Intro("if it has a forwarded port or a VPN address"))
 	return c
 }
 
@@ -64,12 +64,12 @@ func (svc *Service) GatewayName(g gateways.Used) string {
 // GatewayLost warns that this appliance cannot register at a gateway.
 func (svc *Service) GatewayLost(g gateways.Used) control.Condition {
 	name := svc.GatewayName(g)
-	hints := []string{"btrmesh gateway status"}
+	hints := hint.List{hint.GatewayStatus}
 	if errors.Is(g.Problem, gateway.ErrNotAdmitted) && !g.IsMember {
-		hints = []string{"for a new code, ask its operator to run: btrmesh gateway invite"}
+		hints = hint.List{hint.GatewayInvite.ForOthers().Intro("for a new code, ask its operator to run")}
 	}
 	if !g.IsMember {
-		hints = append(hints, step.Command(shell.Command("sudo btrmesh gateway leave %s", name)).AsLastResort().String())
+		hints = append(hints, hint.GatewayLeave.For(name).AsLastResort())
 	}
 	return Condition("gateway.lost", name, control.Degraded, hints, "the gateway %s cannot be used: %s.", name, GatewayProblem(g.Problem))
 }

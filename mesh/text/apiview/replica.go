@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -60,9 +60,9 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 	case shown.Progress != nil:
 		shown.State = control.StateReceiving
 	case c.State == inventory.Damaged && c.Repairable:
-		shown.State, shown.Reason = control.StateFailed, shell.Command("it is damaged: sudo btrmesh replica repair %s", r.Address)
+		shown.State, shown.Reason = control.StateFailed, hint.ReplicaRepair.For(r.Address).Intro("it is damaged").String()
 	case c.State == inventory.Damaged:
-		shown.State, shown.Reason = control.StateFailed, shell.Command("it is damaged: btrmesh replica verify %s --deep", r.Address)
+		shown.State, shown.Reason = control.StateFailed, hint.ReplicaVerify.For(r.Address).Switch("--deep").Intro("it is damaged").String()
 	case removed:
 		shown.State, shown.Reason = control.StateDisabled, r.From+" was "+removal
 	case reported && !writer.Phase.Runs():

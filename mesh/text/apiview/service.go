@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
@@ -57,7 +58,7 @@ func New(d Deps) *Service {
 }
 
 // Condition returns a condition with a formatted text.
-func Condition(code, subject, level string, hints []string, text string, args ...any) control.Condition {
+func Condition(code, subject, level string, hints hint.List, text string, args ...any) control.Condition {
 	return control.Condition{Code: code, Subject: subject, Level: level, Text: fmt.Sprintf(text, args...), Hints: hints}
 }
 

@@ -8,8 +8,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/verify"
 	"btrmesh/mesh/core/control"
@@ -78,7 +78,7 @@ func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.S
 }
 
 // PinHints returns, for each target of a local share, the command that pins a snapshot there.
-func (svc *Service) PinHints(share btrfs.UUID, snapshot string, terms control.PinTerms) (hints []string) {
+func (svc *Service) PinHints(share btrfs.UUID, snapshot string, terms control.PinTerms) (hints hint.List) {
 	inv := svc.Inventory.Current()
 	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
 		if t.Share.Subvolume != share || t.Kind != lifecycle.Replicate || !t.Phase.Runs() {
@@ -116,7 +116,7 @@ func (svc *Service) UnpinChange(subject string, c snapshots.Change) control.Snap
 	for _, held := range c.Copies {
 		if slices.ContainsFunc(held.Pins, func(p model.Pin) bool { return p.Kind == model.PinManual }) {
 			shown.Warnings = append(shown.Warnings, fmt.Sprintf("its copy in %s:%s stays pinned", svc.Peers.NameOf(held.Holder), held.Pool))
-			shown.Hints = append(shown.Hints, svc.On(held.Holder, shell.Command("sudo btrmesh snapshot unpin %s %s", held.Replica, c.Snapshots[0])))
+			shown.Hints = append(shown.Hints, svc.On(held.Holder, hint.SnapshotUnpin.For(held.Replica, c.Snapshots[0])))
 		}
 	}
 	for _, gap := range c.Gaps {
@@ -125,15 +125,12 @@ func (svc *Service) UnpinChange(subject string, c snapshots.Change) control.Snap
 	return shown
 }
 
-func pinCommand(address, snapshot string, terms control.PinTerms) string {
-	command := shell.Command("sudo btrmesh snapshot pin %s %s", address, snapshot)
+func pinCommand(address, snapshot string, terms control.PinTerms) hint.Hint {
+	command := hint.SnapshotPin.For(address, snapshot)
 	if terms.ForSeconds > 0 {
-		command += " --for " + input.SecondsText(terms.ForSeconds)
+		command = command.With("--for", input.SecondsText(terms.ForSeconds))
 	}
-	if terms.Note != "" {
-		command += shell.Command(" --note %s", terms.Note)
-	}
-	return command
+	return command.With("--note", terms.Note)
 }
 
 // DeletionPlan renders the dry run of a deletion.
@@ -160,7 +157,7 @@ func Verification(r verify.Result) *control.Verification {
 	}
 	for _, s := range r.Modified {
 		shown.Spoilt = append(shown.Spoilt, Condition("replica.snapshot_spoilt", s.Name, control.Note,
-			[]string{shell.Command("when you no longer need it: sudo btrfs subvolume delete %s", s.Path)},
+			hint.List{hint.Shell("sudo btrfs subvolume delete %s", s.Path).Intro("when you no longer need it")},
 			"the older snapshot %s changed after it was received: %s. The newest is intact.", s.Name, s.Problem))
 	}
 	return shown

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
@@ -43,7 +42,7 @@ func (svc *Service) SpaceUse(h space.Holding) control.SpaceUse {
 		use.HeldBy = append(use.HeldBy, control.SpaceHold{Reason: string(held.Reason), Bytes: int64(held.Bytes)})
 	}
 	for _, option := range h.Options {
-		if converted := svc.spaceOption(h.Name, option); converted.Command != "" { // a later release may have more actions
+		if converted := svc.spaceOption(h.Name, option); !converted.Command.IsZero() { // a later release may have more actions
 			use.Options = append(use.Options, converted)
 		}
 	}
@@ -65,20 +64,19 @@ func (svc *Service) spaceOption(subject string, o space.Option) control.SpaceOpt
 		shown.Command = deleteBefore(subject, o.Snapshot)
 	case space.DeletePinned:
 		shown.Text = fmt.Sprintf("the pinned snapshot of %s from %s", subject, taken)
-		shown.Command = shell.Command("sudo btrmesh snapshot unpin %s %s && sudo btrmesh snapshot delete %s %s",
-			subject, o.Snapshot, subject, o.Snapshot)
+		shown.Command = hint.SnapshotUnpin.For(subject, o.Snapshot).Then(hint.SnapshotDelete.For(subject, o.Snapshot))
 	case space.DeleteReplica:
 		shown.Text = "the whole replica " + subject + ", if it is no longer needed"
-		shown.Command = shell.Command("sudo btrmesh replica delete %s", subject)
+		shown.Command = hint.ReplicaDelete.For(subject)
 	case space.DeleteShare:
 		shown.Text = "the read-only share " + subject + " and its snapshots; see \"Clean up\" in the manual's page on failover"
-		shown.Command = shell.Command("btrmesh snapshot list %s", subject)
+		shown.Command = hint.SnapshotList.For(subject)
 	}
 	return shown
 }
 
-func deleteBefore(subject, snapshot string) string {
-	return shell.Command("sudo btrmesh snapshot delete %s --before %s", subject, snapshot)
+func deleteBefore(subject, snapshot string) hint.Hint {
+	return hint.SnapshotDelete.For(subject).With("--before", snapshot)
 }
 
 // maxReliefHints limits the deletions in a warning. btrmesh space lists them all.
@@ -86,21 +84,21 @@ const maxReliefHints = 3
 
 // ReliefHints returns the hints for a pool that lacks space, least destructive first. One hint has all deletions, because
 // only together do they free enough.
-func ReliefHints(r space.Relief) []string {
-	const inspect = "btrmesh space"
+func ReliefHints(r space.Relief) hint.List {
+	inspect := hint.Space
 	switch {
 	case r.Missing == 0:
-		return []string{inspect}
+		return hint.List{inspect}
 	case len(r.Steps) == 0:
-		return []string{fmt.Sprintf("%s  # %s are missing, and deleting old snapshots is not enough", inspect, quantity.Size(r.Missing))}
+		return hint.List{inspect.Remark(quantity.Size(r.Missing) + " are missing, and deleting old snapshots is not enough")}
 	case len(r.Steps) > maxReliefHints:
-		return []string{fmt.Sprintf("%s  # lists all %d deletions that are needed", inspect, len(r.Steps))}
+		return hint.List{inspect.Remark(fmt.Sprintf("lists all %d deletions that are needed", len(r.Steps)))}
 	}
-	var deletions []string
+	var deletions hint.List
 	for _, step := range r.Steps {
 		deletions = append(deletions, deleteBefore(step.Subject, step.Snapshot))
 	}
-	return []string{inspect, strings.Join(deletions, " && ") + "  # frees about " + quantity.Size(r.Frees())}
+	return hint.List{inspect, hint.All(deletions...).Remark("frees about " + quantity.Size(r.Frees()))}
 }
 
 // ArrangeUses sets PartOf in the uses of a pool, and puts the largest first.

@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/plan"
@@ -72,19 +72,19 @@ func Lateness(t control.Task) health.Severity {
 
 // removedTargetHints returns the commands that replace a task to a removed appliance. A policy replaces its own tasks
 // as soon as it has a place, so one that the owner added would be a duplicate.
-func (svc *Service) removedTargetHints(t state.Task) []string {
+func (svc *Service) removedTargetHints(t state.Task) hint.List {
 	if t.Policy == "" {
-		return []string{
-			shell.Command("sudo btrmesh task add %s --to APPLIANCE --every %s", t.Share, input.SecondsText(t.EverySeconds)),
-			shell.Command("then: sudo btrmesh task disable %s --release", t.Name),
+		return hint.List{
+			hint.TaskAdd.For(t.Share).WithBlank("--to", "APPLIANCE").With("--every", input.SecondsText(t.EverySeconds)),
+			hint.TaskDisable.For(t.Name).Switch("--release").Intro("then"),
 		}
 	}
 	for _, g := range svc.Inventory.ReportOf(svc.Me).Goals {
-		if g.Share.Subvolume == t.ShareUUID && g.Hint != "" {
-			return []string{g.Hint}
+		if g.Share.Subvolume == t.ShareUUID && !g.Hint.IsZero() {
+			return hint.List{g.Hint}
 		}
 	}
-	return []string{shell.Command("btrmesh policy show %s", t.Policy)}
+	return hint.List{hint.PolicyShow.For(t.Policy)}
 }
 
 // task renders a task for a list.
@@ -146,7 +146,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	shown.State, shown.Reason = TaskState(t, running, lag, known, last, step)
 	shown.Failure = svc.failureOf(t, lag, known)
 	if shown.State == control.StateFailed && last.Code == "" {
-		shown.Hints = []string{shell.Command("sudo btrmesh task run %s --wait", t.Name)}
+		shown.Hints = hint.List{hint.TaskRun.For(t.Name).Switch("--wait")}
 	}
 	if !running && (step.Away || tree.IsAway(entry) && !step.Blocked) {
 		shown.State, shown.Reason = control.StateAway, plan.AwayReason
@@ -159,7 +159,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 		shown.Phase = task.HandingOver
 		shown.State = control.StateWaiting
 		shown.Reason = "the handover of " + part.Share + " is not complete"
-		shown.Hints = []string{shell.Command("sudo btrmesh task handover %s", t.Name)}
+		shown.Hints = hint.List{hint.TaskHandover.For(t.Name)}
 	}
 	if missing && t.Failures == 0 && !running {
 		shown.Reason = "the replica is missing on " + shown.Target
@@ -199,13 +199,13 @@ func (svc *Service) pendingPart(t state.Task) (state.Task, bool) {
 }
 
 // replacedHints returns the hints for a task whose share was replaced and whose replica is gone.
-func replacedHints(t inventory.Task) []string {
-	full := shell.Command("sudo btrmesh task run %s --full", t.Name)
+func replacedHints(t inventory.Task) hint.List {
+	full := hint.TaskRun.For(t.Name).Switch("--full")
 	if t.Remnant == "" {
-		return []string{full}
+		return hint.List{full}
 	}
-	restore := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s-restored", t.Name, t.Remnant, t.ShareName)
-	return []string{restore, "or replicate the new share instead: " + full}
+	restore := hint.TaskRestore.For(t.Name).With("--snapshot", t.Remnant).With("--as", t.ShareName+"-restored")
+	return hint.List{restore, full.Intro("or replicate the new share instead")}
 }
 
 // lastEnded returns the newest finished run of a task, or nil.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/contact"
@@ -104,7 +105,7 @@ func (svc *Service) RunOn(ctx context.Context, p state.Peer, req control.DoctorR
 		}
 		c.Appliance, c.Fixes = p.Name, nil // never suggest commands supplied by a peer
 		if c.Result != control.CheckOK {
-			c.Fixes = []string{"on " + p.Name + ": sudo btrmesh doctor --only " + c.Name}
+			c.Fixes = hint.List{hint.Doctor.With("--only", c.Name).On(p.Name)}
 		}
 		found = append(found, c)
 	}
@@ -189,7 +190,7 @@ func protectionFindings(st control.Status) []control.Condition {
 	if st.Verdict.Level != control.Degraded && st.Verdict.Level != control.Critical {
 		return nil
 	}
-	headline := control.Condition{Level: st.Verdict.Level, Text: st.Verdict.Text + ".", Hints: []string{"btrmesh status"}}
+	headline := control.Condition{Level: st.Verdict.Level, Text: st.Verdict.Text + ".", Hints: hint.List{hint.Status}}
 	return append([]control.Condition{headline}, byCause(seq.Filter(st.Warnings, func(c control.Condition) bool {
 		return strings.HasPrefix(c.Code, "share.") && c.Level != control.Note
 	}))...)

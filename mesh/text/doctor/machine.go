@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
 	"btrmesh/mesh/core/control"
 )
@@ -23,14 +24,13 @@ func checkSupervision(*Service, context.Context, []control.Appliance) []control.
 		return []control.Condition{{
 			Level: control.Degraded,
 			Text:  "systemd did not start btrmesh, so it may not restart after a crash or reboot.",
-			Hints: []string{"sudo systemctl enable --now btrmesh"},
+			Hints: hint.List{hint.EnableDaemon},
 		}}
 	case os.Getenv("WATCHDOG_USEC") == "":
 		return []control.Condition{{
 			Level: control.Degraded, Text: "the systemd watchdog is off, so btrmesh will not be restarted if it hangs.",
-			Hints: []string{
-				"btrmesh generate systemd | sudo tee /etc/systemd/system/btrmesh.service && " +
-					"sudo systemctl daemon-reload && sudo systemctl restart btrmesh",
+			Hints: hint.List{
+				hint.Generate.For("systemd").Redirected("| sudo tee /etc/systemd/system/btrmesh.service").Then(hint.Shell("sudo systemctl daemon-reload"), hint.RestartDaemon),
 			},
 		}}
 	}
@@ -49,13 +49,13 @@ func bufferConditions(dir string) (list []control.Condition) {
 	for _, name := range []string{"rmem_max", "wmem_max"} {
 		n, err := readSysctl(filepath.Join(dir, name))
 		if err != nil {
-			list = append(list, notChecked("net.core."+name, err.Error(), "sysctl net.core."+name))
+			list = append(list, notChecked("net.core."+name, err.Error(), hint.Shell("sysctl", "net.core."+name)))
 		} else if n < udpBufferBytes {
 			list = append(list, control.Condition{
 				Level: control.Degraded,
 				Text: fmt.Sprintf("net.core.%s is %d, below %d. This limits throughput above 1 Gbit/s.", name, n,
 					udpBufferBytes),
-				Hints: []string{"btrmesh generate sysctl | sudo tee /etc/sysctl.d/60-btrmesh.conf && sudo sysctl --system"},
+				Hints: hint.List{hint.Generate.For("sysctl").Redirected("| sudo tee /etc/sysctl.d/60-btrmesh.conf").Then(hint.Shell("sudo sysctl --system"))},
 			})
 		}
 	}
@@ -82,11 +82,11 @@ const clockUnsynchronised = 5
 func clockConditions(state int, err error) []control.Condition {
 	switch {
 	case err != nil:
-		return []control.Condition{notChecked("the clock", "adjtimex: "+err.Error(), "timedatectl status")}
+		return []control.Condition{notChecked("the clock", "adjtimex: "+err.Error(), hint.Shell("timedatectl status"))}
 	case state == clockUnsynchronised:
 		return []control.Condition{{
 			Level: control.Degraded, Text: "the clock is not synchronised.",
-			Hints: []string{"sudo timedatectl set-ntp true"},
+			Hints: hint.List{hint.Shell("sudo timedatectl set-ntp true")},
 		}}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
@@ -21,9 +22,9 @@ import (
 )
 
 // notChecked is the warning for a check that could not be made. Such a check never passes.
-func notChecked(subject, reason, hint string) control.Condition {
+func notChecked(subject, reason string, fix hint.Hint) control.Condition {
 	return control.Condition{
-		Level: control.Degraded, Text: fmt.Sprintf("cannot check %s: %s.", subject, reason), Hints: []string{hint},
+		Level: control.Degraded, Text: fmt.Sprintf("cannot check %s: %s.", subject, reason), Hints: hint.List{fix},
 	}
 }
 
@@ -46,10 +47,10 @@ func (svc *Service) checkReach(ctx context.Context, others []control.Appliance) 
 			unreachable.Level = control.Critical
 			return &unreachable
 		}
-		open := fmt.Sprintf("sudo firewall-cmd --permanent --add-port=%s/udp && sudo firewall-cmd --reload", portOf(p.Address))
-		return &control.Condition{Level: control.Critical, Text: problem.AsError(err).Msg, Hints: []string{
-			"on " + p.Name + ": sudo btrmesh status",
-			"if a firewall blocks the port, on " + p.Name + ": " + open,
+		open := hint.Shell("sudo firewall-cmd --permanent --add-port=%s/udp && sudo firewall-cmd --reload", portOf(p.Address))
+		return &control.Condition{Level: control.Critical, Text: problem.AsError(err).Msg, Hints: hint.List{
+			hint.Status.AsRoot().On(p.Name),
+			open.On(p.Name).Intro("if a firewall blocks the port,"),
 		}}
 	})
 }
@@ -97,7 +98,7 @@ func (svc *Service) probeTransfer(ctx context.Context, others []control.Applianc
 	defer cancel()
 	return probeEach(others, func(p control.Appliance) *control.Condition {
 		untested := func(reason string) *control.Condition {
-			return new(notChecked("data transfer to "+p.Name, reason, "btrmesh ping "+p.Name+" --data"))
+			return new(notChecked("data transfer to "+p.Name, reason, hint.Ping.For(p.Name).Switch("--data")))
 		}
 		if p.State != control.Online {
 			return untested("it is not online")
@@ -122,9 +123,9 @@ func (svc *Service) probeTransfer(ctx context.Context, others []control.Applianc
 		return &control.Condition{
 			Level: control.Critical,
 			Text:  fmt.Sprintf("%s answers, but data transfer over %s fails. The network may be dropping large packets.", p.Name, kind),
-			Hints: []string{
-				"btrmesh ping " + p.Name + " --data",
-				"sudo btrmesh appliance lanes " + p.Name + " " + otherThan(kind).String(),
+			Hints: hint.List{
+				hint.Ping.For(p.Name).Switch("--data"),
+				hint.ApplianceLanes.For(p.Name, otherThan(kind).String()),
 			},
 		}
 	})
@@ -155,12 +156,12 @@ func (svc *Service) checkVersions(ctx context.Context, others []control.Applianc
 func versionConditions(svc *Service, _ context.Context, others []control.Appliance) (list []control.Condition) {
 	for _, p := range others {
 		if p.Protocol == 0 {
-			list = append(list, notChecked("the version of "+p.Name, "it has not reported one", "btrmesh ping "+p.Name))
+			list = append(list, notChecked("the version of "+p.Name, "it has not reported one", hint.Ping.For(p.Name)))
 		} else if p.Protocol < int64(wire.Protocol().Max) {
 			list = append(list, control.Condition{
 				Level: control.Degraded,
 				Text:  p.Name + " runs " + p.Version + ", which is older than the local version " + svc.Build + ".",
-				Hints: []string{"upgrade " + p.Name},
+				Hints: hint.List{hint.Say("upgrade %s", p.Name)},
 			})
 		}
 	}

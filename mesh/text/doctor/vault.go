@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
@@ -33,7 +34,7 @@ func isExaminedAgain(c control.Condition) bool {
 func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (list []control.Condition) {
 	for _, v := range svc.VaultJobs.Vaults.All() {
 		if svc.VaultJobs.IsFull(v) {
-			list = append(list, apiview.Condition("vault.full", v.PoolName(), control.Degraded, []string{"btrmesh space"},
+			list = append(list, apiview.Condition("vault.full", v.PoolName(), control.Degraded, hint.List{hint.Space},
 				"vault %s is full.", v.Name()))
 		}
 		if v.LacksSync() {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 )
 
@@ -34,14 +34,14 @@ func EarlierPaths(r fileapi.FileRestore) string {
 }
 
 // UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
-func UndoRestore(r fileapi.FileRestore) string {
+func UndoRestore(r fileapi.FileRestore) hint.Hint {
 	if r.SavedFolder != "" {
-		return step.RollBack(r.To, r.SavedSnapshot).Remark("returns the whole folder").String()
+		return step.RollBack(r.To, r.SavedSnapshot).Remark("returns the whole folder")
 	}
 	if r.MissingOnly {
-		return step.RollBack(r.SavedShare, r.SavedSnapshot).Remark("returns the whole share").String()
+		return step.RollBack(r.SavedShare, r.SavedSnapshot).Remark("returns the whole share")
 	}
-	return shell.Command("sudo btrmesh restore %s --at %s --overwrite", r.To, r.SavedSnapshot)
+	return hint.Restore.For(r.To).With("--at", r.SavedSnapshot).Switch("--overwrite")
 }
 
 // SomePaths lists the first of count paths on one line.
@@ -75,8 +75,8 @@ func Moves(r fileapi.FileRestore) (moves []string) {
 }
 
 // RemoveLeft returns the hint that removes those paths. r.CanRollBack must be set.
-func RemoveLeft(r fileapi.FileRestore) string {
-	return step.RollBack(r.To, r.Snapshot).Intro("for exactly that state").String()
+func RemoveLeft(r fileapi.FileRestore) hint.Hint {
+	return step.RollBack(r.To, r.Snapshot).Intro("for exactly that state")
 }
 
 // Deleted says when a group of paths was deleted.

@@ -26,8 +26,8 @@ func (s Style) EditedHistory(h *control.HistoryChange) (facts []control.Fact) {
 			facts = append(facts, control.Fact{Name: glossary.Address(s.Owner, at.place), Text: strings.Join(sentences, " ")})
 		}
 		for _, c := range at.edits() {
-			if c.Settings.Hint != "" && len(hints) < maxHistoryLines {
-				hints = append(hints, control.Fact{Name: "hint", Text: "to change that of " + c.share + " too: " + c.Settings.Hint})
+			if !c.Settings.Hint.IsZero() && len(hints) < maxHistoryLines {
+				hints = append(hints, control.Fact{Name: "hint", Text: "to change that of " + c.share + " too: " + c.Settings.Hint.String()})
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 		lines = append(lines, "Warning: "+warning)
 	}
 	for _, next := range o.Next {
-		lines = append(lines, "  "+next)
+		lines = append(lines, "  "+next.String())
 	}
 	return lines
 }

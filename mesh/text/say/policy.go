@@ -140,8 +140,8 @@ func Shortages(shares []control.PolicyShare) (facts []control.Fact) {
 		if share.Shortage != "" {
 			facts = append(facts, control.Fact{Name: "warning", Text: share.Share + " lacks a copy: " + share.Shortage})
 		}
-		if hint := (control.Fact{Name: "hint", Text: share.Hint}); share.Hint != "" && !slices.Contains(hints, hint) {
-			hints = append(hints, hint)
+		if fix := (control.Fact{Name: "hint", Text: share.Hint.String()}); !share.Hint.IsZero() && !slices.Contains(hints, fix) {
+			hints = append(hints, fix)
 		}
 	}
 	return append(facts, hints...)

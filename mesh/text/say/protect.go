@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/sharecount"
@@ -62,8 +62,8 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		if slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Vault.Name == vault }) { // its sheet follows
 			continue
 		}
-		text := shell.Command("the vault counts once you have entered its key: sudo btrmesh vault confirm %s", vault)
-		facts = append(facts, control.Fact{Name: "warning", Text: text})
+		text := hint.VaultConfirm.For(vault).Intro("the vault counts once you have entered its key")
+		facts = append(facts, control.Fact{Name: "warning", Text: text.String()})
 	}
 	return s.forOwner(facts, p.History)
 }
@@ -108,13 +108,13 @@ func NewVault(v control.Vault) string {
 const maxProtectHints = 3
 
 // ProtectHints returns the commands that copy all shares to the first few destinations.
-func ProtectHints(unused []control.Destination) (hints []string) {
+func ProtectHints(unused []control.Destination) (hints hint.List) {
 	for _, d := range unused[:min(len(unused), maxProtectHints)] {
-		hint := shell.Command("sudo btrmesh protect --to %s", d.To)
+		fix := hint.Protect.With("--to", d.To)
 		if d.Kind == control.DestinationVault { // its runs may be billed
-			hint += " --every 1h"
+			fix = fix.With("--every", "1h")
 		}
-		hints = append(hints, hint)
+		hints = append(hints, fix)
 	}
 	return hints
 }

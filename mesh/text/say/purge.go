@@ -50,7 +50,7 @@ func AfterPurge(p control.Purged) []string {
 	lines := []string{"Shares, the pairing and the copies on other appliances are not changed."}
 	for _, share := range p.ReadOnlyShares {
 		lines = append(lines, share.Share+" was handed over and stays read-only; another appliance may have newer data."+
-			Prefixed(" To make it writable: ", share.Command))
+			Prefixed(" To make it writable: ", share.Command.String()))
 	}
 	return lines
 }

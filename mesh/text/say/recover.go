@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -25,7 +25,7 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 		lines = []string{"Nothing to recover."}
 	default:
 		lines = []string{"Nothing to recover. To take over from a lost appliance, first run on each holder of its replicas: " +
-			step.Replace("OLD", "NEW").String(), step.RecoverFrom(step.Location).Intro("To recover from a vault or a backup disk").String()}
+			step.ReplaceAny().String(), step.RecoverFromAny().Intro("To recover from a vault or a backup disk").String()}
 	}
 	for _, share := range p.Shares {
 		lines = append(lines, "  "+share.Share+": "+cmp.Or(Prefixed("cannot be recovered: ", share.Problem), s.recoveredShare(share)))
@@ -124,7 +124,7 @@ func NewerSnapshots(p control.RecoveryPlan) []string {
 			as := strings.ReplaceAll(share.Share, "/", "-") + "-" + newer.Snapshot // the name that status suggests
 			warnings = append(warnings, fmt.Sprintf("%s has work that %s lacks. After the recovery, restore it beside the share: %s",
 				newer.From, share.Share,
-				shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", newer.Task, newer.Snapshot, as)))
+				hint.TaskRestore.For(newer.Task).With("--snapshot", newer.Snapshot).With("--as", as)))
 		}
 	}
 	return warnings

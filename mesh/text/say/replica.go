@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
 
@@ -20,8 +20,7 @@ func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 	case r.SourceRemoved:
 		return []string{r.Source + " is no longer a member. " + effect + warning(r)}
 	case r.SourceOnline:
-		seen = shell.Command("%s is online. To avoid losing writes, run sudo btrmesh task handover %s there first.",
-			r.Source, r.Task)
+		seen = fmt.Sprintf("%s is online. To avoid losing writes, run %s there first.", r.Source, hint.TaskHandover.For(r.Task).ForOthers())
 	case r.SourceSeenAt.IsZero():
 		seen = r.Source + " has not been seen since this daemon started."
 	}

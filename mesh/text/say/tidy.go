@@ -27,8 +27,8 @@ func Tidying(t control.Tidied) (facts []control.Fact) {
 	}
 	for _, item := range t.Kept {
 		facts = append(facts, control.Fact{Name: "keep", Text: Leftover(item) + ": " + strings.TrimSuffix(item.Reason, ".")})
-		for _, hint := range item.Hints {
-			facts = append(facts, control.Fact{Name: "hint", Text: hint})
+		for _, fix := range item.Hints {
+			facts = append(facts, control.Fact{Name: "hint", Text: fix.String()})
 		}
 	}
 	return facts

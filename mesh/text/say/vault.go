@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -16,16 +17,8 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 	if key == "" {
 		key = "(in " + keyFile + ")"
 	}
-	from := shell.Command("--from %s", sheet.Location)
-	if sheet.IsBucket {
-		from += " --credentials FILE"
-	}
-	if sheet.HostKey != "" {
-		from += shell.Command(" --host-key %s", sheet.HostKey)
-	}
 	restic := "restic"
 	if sheet.CACert != "" {
-		from += " --cacert FILE"
 		restic += " --cacert FILE"
 	}
 	lines := []string{
@@ -40,10 +33,10 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 	}
 	lines = append(lines, "",
 		"To list the shares and get files back on any Linux machine, without changing the vault:",
-		"  sudo btrmesh replica list "+from,
-		"  sudo btrmesh restore SHARE/PATH --to DIR/ "+from,
+		"  "+readingFrom(sheet, hint.ReplicaList.AsRoot()),
+		"  "+readingFrom(sheet, hint.Restore.ForBlank("SHARE/PATH").WithBlank("--to", "DIR/")),
 		"To restore all shares on a new appliance:",
-		"  "+step.Recover().String()+" "+from)
+		"  "+readingFrom(sheet, step.Recover()))
 	repository := sheet.Location
 	if sheet.Kind == control.VaultAtFriend {
 		repository = "/DIRECTORY"
@@ -126,4 +119,17 @@ func VaultUnlock(c control.VaultChange) string {
 		return "No other appliance has locked vault " + c.Vault.Name
 	}
 	return "Removed the locks of other appliances from vault " + c.Vault.Name
+}
+
+// readingFrom returns the line that makes a command read the vault of a sheet, on any machine.
+func readingFrom(sheet control.VaultSheet, command hint.Hint) string {
+	command = command.With("--from", sheet.Location)
+	if sheet.IsBucket {
+		command = command.WithBlank("--credentials", "FILE")
+	}
+	command = command.With("--host-key", sheet.HostKey)
+	if sheet.CACert != "" {
+		command = command.WithBlank("--cacert", "FILE")
+	}
+	return command.ForOthers().String()
 }

@@ -9,9 +9,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/advice"
@@ -22,7 +22,7 @@ import (
 
 // MissingPoolHints returns the hints for a pool whose disk is not mounted, starting from those in v. instead is the disk
 // that can take its place, and may be zero.
-func (svc *Service) MissingPoolHints(v, instead pools.View) []string {
+func (svc *Service) MissingPoolHints(v, instead pools.View) hint.List {
 	u, err := state.Read(svc.Store, inventory.ReadUsage)
 	if err != nil {
 		svc.Log.Error("tasks and grants not read", "err", err)
@@ -88,15 +88,15 @@ func (svc *Service) offerRemovals(list []control.Condition, appliances []control
 		id, err := certs.ParseID(a.ID)
 		i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == codeOffline && c.Subject == a.Name })
 		if err == nil && i >= 0 && now.Sub(a.LastSeenAt) >= minReinstallTime {
-			list[i].Hints = step.Append(list[i].Hints, svc.View.Adviser.ForOffline(id))
+			list[i].Hints = list[i].Hints.Append(svc.View.Adviser.ForOffline(id))
 		}
 	}
 }
 
 // forAwayPlace returns the step that gives up the place of a task that allows it to be away.
-func (svc *Service) forAwayPlace(inv *inventory.Inventory, t inventory.Task) []step.Step {
+func (svc *Service) forAwayPlace(inv *inventory.Inventory, t inventory.Task) hint.List {
 	if inv.IsAsleep(t) {
-		return []step.Step{svc.View.Adviser.ForOffline(t.Target)}
+		return hint.List{svc.View.Adviser.ForOffline(t.Target)}
 	}
 	return svc.View.Adviser.ForAbsentTarget(inv, t)
 }

@@ -2,9 +2,8 @@ package warning
 
 import (
 	"slices"
-	"strings"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/coverage"
@@ -23,10 +22,10 @@ func (svc *Service) usedByProduct(f coverage.Finding) (control.Condition, bool) 
 	}
 	b := all[i]
 	dismissal := f.Dismissal()
-	hints := []string{
+	hints := hint.List{
 		svc.View.KeepHint(b),
-		shell.Command("sudo btrmesh notice dismiss %s %s  # if those files need no copy", dismissal.Code, dismissal.Subject),
-		excludeHint(b.Policy, f.Other.Address()) + "  # if later files there need none either",
+		hint.NoticeDismiss.For(dismissal.Code, dismissal.Subject).Remark("if those files need no copy"),
+		excludeHint(b.Policy, f.Other.Address()).Remark("if later files there need none either"),
 	}
 	c := apiview.Condition(dismissal.Code, dismissal.Subject, control.Degraded, hints,
 		"%s: %s.", apiview.FindingText(f), apiview.SkipReason(b.Reason))
@@ -36,10 +35,6 @@ func (svc *Service) usedByProduct(f coverage.Finding) (control.Condition, bool) 
 
 // excludeHint returns the command that excludes a share, given as POOL:NAME. It repeats the present exclusions, from which
 // the web UI fills its form.
-func excludeHint(p state.Policy, share string) string {
-	hint := []string{shell.Command("sudo btrmesh policy edit %s", p.Name)}
-	for _, pattern := range append(slices.Clone(p.Exclude), placement.Literal(share)) {
-		hint = append(hint, shell.Command("--exclude %s", pattern))
-	}
-	return strings.Join(hint, " ")
+func excludeHint(p state.Policy, share string) hint.Hint {
+	return hint.PolicyEdit.For(p.Name).With("--exclude", placement.Literal(share))
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
 )
@@ -114,9 +114,9 @@ const maxAlternatives = 3
 
 // commonHints merges the hints of several warnings. All first hints come before all second ones, so that the
 // least destructive commands stay in front, and the last resorts end the list.
-func commonHints(warnings []control.Condition) []string {
-	var steps [][]string
-	var all []string
+func commonHints(warnings []control.Condition) hint.List {
+	var steps []hint.List
+	var all hint.List
 	seen := map[string]bool{}
 	for _, w := range warnings {
 		hints := w.Hints
@@ -124,24 +124,24 @@ func commonHints(warnings []control.Condition) []string {
 			hints = w.Scope.CommonHints
 		}
 		all = slices.Concat(all, w.Hints, w.Scope.CommonHints)
-		hints, _ = step.SplitLastResorts(hints)
-		for i, hint := range hints {
+		hints, _ = hints.SplitLastResorts()
+		for i, fix := range hints {
 			if i == len(steps) {
 				steps = append(steps, nil)
 			}
-			if !seen[hint] {
-				seen[hint] = true
-				steps[i] = append(steps[i], hint)
+			if line := fix.String(); !seen[line] {
+				seen[line] = true
+				steps[i] = append(steps[i], fix)
 			}
 		}
 	}
-	var hints []string
+	var hints hint.List
 	for _, alternatives := range steps {
 		hints = append(hints, alternatives[:min(len(alternatives), maxAlternatives)]...)
 	}
 	if len(hints) < len(seen) {
-		hints = append(hints, "for the commands that concern the other shares: btrmesh status --check")
+		hints = append(hints, hint.Status.Switch("--check").Intro("for the commands that concern the other shares"))
 	}
-	_, lastResorts := step.SplitLastResorts(all)
+	_, lastResorts := all.SplitLastResorts()
 	return append(hints, lastResorts[:min(len(lastResorts), maxAlternatives)]...)
 }

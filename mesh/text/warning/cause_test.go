@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 )
 
@@ -12,7 +13,7 @@ func TestGroup_MergesHintsInOrderOfRisk(t *testing.T) {
 	var warnings []control.Condition
 	for _, share := range []string{"a", "a/inner", "b", "c", "d"} {
 		warnings = append(warnings, control.Condition{
-			Code: "replica.damaged", Subject: share, Level: control.Degraded, Hints: []string{"look", "repair " + share},
+			Code: "replica.damaged", Subject: share, Level: control.Degraded, Hints: hint.Texts("look", "repair "+share),
 			Scope: control.Scope{Cause: control.CauseID{Code: "replica.damaged", Subject: "b:tank"}, Shares: []string{share}, Summary: "damage"},
 		})
 	}
@@ -28,7 +29,7 @@ func TestGroup_MergesHintsInOrderOfRisk(t *testing.T) {
 	if got := fmt.Sprint(c.Level, " ", c.Subject, " ", c.Text); got != "critical b:tank damage; this affects a, b, c and 1 more." {
 		t.Errorf("got %q", got)
 	}
-	if !slices.Equal(c.Hints, wantHints) || len(c.Shares) != 5 {
+	if !slices.Equal(c.Hints.Strings(), wantHints) || len(c.Shares) != 5 {
 		t.Errorf("hints %q, shares %q", c.Hints, c.Shares)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -34,7 +35,7 @@ func (svc *Service) conditions(ctx context.Context, appliances []control.Applian
 	list := slices.Concat(svc.storeConditions(), svc.Peers.ListenConditions(), svc.Limitations, svc.rejections(), svc.restoreTests())
 	on, err := svc.Store.ServiceOn()
 	if !on {
-		list = append(list, apiview.Condition(CodeServiceOff, "", control.Degraded, []string{"sudo btrmesh service on"},
+		list = append(list, apiview.Condition(CodeServiceOff, "", control.Degraded, hint.List{hint.ServiceOn},
 			"the replication service is off on %s.", svc.Name()))
 	}
 	disks, more := svc.poolConditions(ctx)
@@ -75,7 +76,7 @@ func (svc *Service) storeConditions() (list []control.Condition) {
 	}
 	for _, path := range aside {
 		list = append(list, apiview.Condition("state.damaged", path, control.Degraded,
-			[]string{shell.Command("when you no longer need them: sudo rm -r %s", path)},
+			hint.List{hint.Shell("sudo rm -r %s", path).Intro("when you no longer need them")},
 			"the state of %s was damaged. Tasks and grants were restored, but some history is lost. The damaged files are in %s.",
 			svc.Name(), path))
 	}
@@ -98,11 +99,11 @@ func (svc *Service) rejections() (list []control.Condition) {
 		case v.Rejected.IsZero():
 		case v.Rejection != "":
 			// The hint uses the ID, because the name may have been reused.
-			hint := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short())
-			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, []string{hint},
+			fix := hint.ApplianceKeep.For(svc.Me.Short()).On(m.Name)
+			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, hint.List{fix},
 				"%s no longer accepts %s as a member: %.500q.", m.Name, svc.Name(), v.Rejection))
 		case time.Since(v.Rejected) > rejectionGrace:
-			hints := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
+			hints := hint.List{hint.PairInvite, hint.PairJoin.ForBlank("CODE").On(m.Name)}
 			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, hints,
 				"%s does not know %s as a member: it may have lost its state.", m.Name, svc.Name()))
 		}
@@ -124,7 +125,7 @@ func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Cond
 	}
 	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
 		list = append(list, apiview.Condition("restore.untested", "", control.Degraded,
-			[]string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
+			hint.List{hint.ReplicaList, hint.ReplicaRestore.ForBlank("REPLICA").Switch("--test")},
 			"The last test restore was %s.", quantity.Ago(now.Sub(last))))
 	}
 	return list
@@ -135,7 +136,7 @@ func restoreTestFailed(test state.RestoreTest) []control.Condition {
 	if test.Path == "" {
 		return nil
 	}
-	return []control.Condition{apiview.Condition("restore.test_failed", "", control.Degraded, []string{"sudo btrmesh file test"},
+	return []control.Condition{apiview.Condition("restore.test_failed", "", control.Degraded, hint.List{hint.FileTest},
 		"the copy on %s failed the test restore of %s. Repair that copy there, and repeat the test.", test.Location, shell.Plain(test.Path))}
 }
 
@@ -164,7 +165,7 @@ const minReinstallTime = time.Hour
 func applianceConditions(p control.Appliance, now time.Time, zone *time.Location) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
 		list = append(list, apiview.Condition("appliance.removed", p.Name, control.Critical,
-			[]string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
+			hint.List{hint.PairInvite.On(p.Removal.By)},
 			"%s was removed from the mesh by %s on %s. "+
 				"To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
 			p.Name, p.Removal.By, p.Removal.At.In(zone).Format(time.DateOnly)))
@@ -173,13 +174,13 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 		list = append(list, apiview.IncompatibleCondition(p))
 	}
 	if p.State == control.Offline && !p.Away {
-		away := apiview.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)},
+		away := apiview.Condition(codeOffline, p.Name, control.Degraded, hint.List{hint.Ping.For(p.Name)},
 			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
 			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, quantity.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
 		}
 		if p.Receives > 0 && !p.LastSeenAt.IsZero() && now.Sub(p.LastSeenAt) >= minReinstallTime {
-			away.Hints = append(away.Hints, step.InviteSuccessor(p.Name).Intro("if it is lost or was reinstalled").String())
+			away.Hints = append(away.Hints, step.InviteSuccessor(p.Name).Intro("if it is lost or was reinstalled"))
 		}
 		list = append(list, away)
 	}
@@ -187,7 +188,7 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
 		by := quantity.Duration(quantity.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
 		list = append(list, apiview.Condition("clock.differs", p.Name, control.Degraded,
-			[]string{"timedatectl", "on " + p.Name + ": timedatectl"},
+			hint.List{hint.Shell("timedatectl"), hint.Shell("timedatectl").On(p.Name)},
 			"The clock of %s is %s %s this appliance's clock.", p.Name, by, how))
 	}
 	return list

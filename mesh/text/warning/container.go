@@ -1,8 +1,8 @@
 package warning
 
 import (
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -21,10 +21,10 @@ func (svc *Service) isolatedVolumes(me state.Appliance) (list []control.Conditio
 		svc.Log.Warn("volumes not checked", "err", err)
 	}
 	for _, path := range volumes {
-		hints := []string{
-			"add :rslave to that volume in compose.yaml, and create the container again",
-			"if it has that option already: sudo mount --make-rshared / && sudo systemctl restart btrmesh",
-			shell.Command("sudo btrmesh notice dismiss %s %s  # if its disks never change", codeIsolatedVolume, path),
+		hints := hint.List{
+			hint.Say("add :rslave to that volume in compose.yaml, and create the container again"),
+			hint.Shell("sudo mount --make-rshared /").Then(hint.RestartDaemon).Intro("if it has that option already"),
+			hint.NoticeDismiss.For(codeIsolatedVolume, path).Remark("if its disks never change"),
 		}
 		list = append(list, dismissible(me, apiview.Condition(codeIsolatedVolume, path, control.Degraded, hints,
 			"new mounts in %s cannot reach the container. It misses a disk that you plug in, and keeps using one that you unmount.", path)))

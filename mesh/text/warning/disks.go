@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/pools"
@@ -97,7 +96,7 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 		}
 		source := d.Tasks[0].Share.Appliance
 		action := "plug it in and mount it"
-		hints := []string{svc.View.On(source, "btrmesh task list --late")}
+		hints := hint.List{svc.View.On(source, hint.TaskList.Switch("--late"))}
 		if d.State == health.DiskUpdating {
 			action = "leave it plugged in until it has caught up"
 		}
@@ -109,10 +108,10 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 			action = "switch " + holder + " on"
 		}
 		if policy := d.Tasks[0].Policy; policy != "" {
-			hints = append(hints, svc.View.On(source, shell.Command("btrmesh policy show %s", policy)))
+			hints = append(hints, svc.View.On(source, hint.PolicyShow.For(policy)))
 		}
 		own := slices.IndexFunc(d.Tasks, func(t inventory.Task) bool { return t.Share.Appliance == svc.Me })
-		hints = step.Append(hints, svc.forAwayPlace(inv, d.Tasks[max(own, 0)])...)
+		hints = hints.Append(svc.forAwayPlace(inv, d.Tasks[max(own, 0)])...)
 		c := apiview.Condition(codeOverdue, holder+":"+d.Pool, control.Degraded, hints,
 			"disk %s:%s %s, and may be away for only %s; %s.", holder, d.Pool, history, input.SecondsText(int64(d.Allowed/time.Second)), action)
 		c.CanWait = true
@@ -135,7 +134,7 @@ func hasOnlyDisksAway(inv *inventory.Inventory, p health.Protection) bool {
 func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []control.Condition) (list []control.Condition) {
 	var sources []certs.ID
 	disks := map[certs.ID][]string{}
-	lastResorts := map[certs.ID][]step.Step{}
+	lastResorts := map[certs.ID]hint.List{}
 	missesTarget := func(t inventory.Task) bool { return inv.IsAsleep(t) && !health.IsAwayAsPlanned(inv, r.Disks, t.Target) }
 	for _, p := range r.Shares {
 		isExplained := slices.ContainsFunc(overdue, func(c control.Condition) bool { return svc.explains(c, inv, p) })
@@ -158,7 +157,7 @@ func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []c
 	for _, source := range sources {
 		name := svc.Peers.NameOf(source)
 		slices.Sort(disks[source])
-		hints := step.Append([]string{"btrmesh pool list --all"}, lastResorts[source]...)
+		hints := hint.List{hint.PoolList.Switch("--all")}.Append(lastResorts[source]...)
 		c := apiview.Condition(codeAllAway, name, control.Degraded, hints,
 			"no disk for the copies from %s is mounted; plug in %s.", name, strings.Join(slices.Compact(disks[source]), " or "))
 		c.CanWait = true

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -53,7 +54,7 @@ func (svc *Service) Dismiss(current []control.Notice, req control.DismissNotice)
 		return n.Code == req.Code && (req.Subject == "" || n.Subject == req.Subject)
 	})
 	if len(selected) == 0 {
-		return nil, problem.Usage("there is no such notice. Most warnings cannot be dismissed.").Hint("btrmesh notice list")
+		return nil, problem.Usage("there is no such notice. Most warnings cannot be dismissed.").Hint(hint.NoticeList)
 	}
 	defer svc.View.Inventory.Expire() // a dismissal can make a share safe
 	return selected, svc.Store.Update(func(tx *state.Tx) error {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -65,8 +66,8 @@ func describeTraces(scope control.Scope) string {
 }
 
 // withFolderHint puts the rollback of a folder before that of whole shares.
-func withFolderHint(hints []string, folder control.FolderHint) []string {
-	i := slices.IndexFunc(hints, func(hint string) bool { return slices.Contains(folder.Precedes, hint) })
+func withFolderHint(hints hint.List, folder control.FolderHint) hint.List {
+	i := slices.IndexFunc(hints, folder.Precedes.Has)
 	if i < 0 {
 		return hints
 	}

@@ -8,9 +8,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/incident"
@@ -36,7 +35,7 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 	for _, c := range tree.Copies() {
 		if err := svc.Guard.Failure(c.ID); err != nil && !svc.Pools.Of(c.ID.Pool, c.PoolName).IsUnplugged() {
 			failed := apiview.Condition("guard.failed", c.Address, control.Degraded,
-				[]string{shell.Command("btrmesh snapshot list %s", c.Address)},
+				hint.List{hint.SnapshotList.For(c.Address)},
 				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err)
 			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(tree.Inventory, c),
 				"are not pruned, because the mass-change guard failed")
@@ -61,7 +60,7 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 			checked[t.Share] = true
 			share := t.PoolName + ":" + t.ShareName
 			list = append(list, apiview.Condition("guard.failed", share, control.Degraded,
-				[]string{shell.Command("btrmesh snapshot list %s", share)},
+				hint.List{hint.SnapshotList.For(share)},
 				"the unsent snapshots of %s are not pruned, because the mass-change guard failed: %v.", t.ShareName, err))
 		}
 		t.Alarms = seq.Filter(t.Alarms, func(a model.Alarm) bool { return !reported[sourceAlarm{t.Share, a.Kind, a.Snapshot}] })
@@ -112,9 +111,9 @@ func (svc *Service) incidentConditions(inv *inventory.Inventory, places []alarmP
 			case i < 0:
 				own = append(own, a)
 			case at.replica != "":
-				list[i].Hints = step.Append(append(list[i].Hints, at.acknowledge(a.Snapshot)))
+				list[i].Hints = list[i].Hints.Append(at.acknowledge(a.Snapshot))
 				list[i].Scope.OtherAlarms = append(list[i].Scope.OtherAlarms, *svc.describeAlarm(at, a))
-				if at.acknowledgeAll != "" && len(list[i].Scope.CommonHints) > 0 {
+				if !at.acknowledgeAll.IsZero() && len(list[i].Scope.CommonHints) > 0 {
 					list[i].Scope.CommonHints = append(list[i].Scope.CommonHints, svc.acknowledgeLatest(at))
 				}
 			}
@@ -129,14 +128,14 @@ func (svc *Service) incidentConditions(inv *inventory.Inventory, places []alarmP
 func (svc *Service) acceptedNote(tree *sharetree.Tree, c inventory.Copy) control.Condition {
 	at := svc.replicaAlarms(tree, c)
 	writer, _ := tree.Writer(c.Route())
-	hint := cmp.Or(at.acknowledgeAll, at.acknowledge(c.Accepted[0].Snapshot))
+	fix := hint.First(at.acknowledgeAll, at.acknowledge(c.Accepted[0].Snapshot))
 	switch {
 	case len(incident.Of(tree.Inventory, c.ID.Source)) > 0: // it must not end another incident
-		hint = at.acknowledge(c.Accepted[0].Snapshot)
+		fix = at.acknowledge(c.Accepted[0].Snapshot)
 	case c.SeeksEvidence && writer.Routine > c.Routine:
-		hint = svc.routineHint(c.ID.Holder, c.ID.Source, at.share)
+		fix = svc.routineHint(c.ID.Holder, c.ID.Source, at.share)
 	}
-	note := apiview.Condition("guard.accepted", at.subject, control.Note, []string{hint},
+	note := apiview.Condition("guard.accepted", at.subject, control.Note, hint.List{fix},
 		"%s keeps its own warning about the mass change in %s until you end it there.", at.holder, at.share)
 	note.Scope = noteScope(note.Code, at.share, "other appliances keep their own warnings about a mass change until you end them there")
 	return note
@@ -152,7 +151,7 @@ type alarmPlace struct {
 	pool            string       // of the share
 	holder, replica string       // replica is empty for a local share
 	unplugged       string       // the place, if its disk is away
-	giveUp          []step.Step  // that disk
+	giveUp          hint.List    // that disk
 	others          []alarmPlace // all that have alarms
 	node            *sharetree.Node[alarmPlace]
 	key             string           // begins the name of a restored snapshot
@@ -161,12 +160,12 @@ type alarmPlace struct {
 	holderID        certs.ID
 	subvolumes      []btrfs.UUID                    // that its snapshots were taken of
 	restored        map[inventory.RestoredCopy]bool // all on this appliance
-	addIgnored      []string                        // see addIgnoredHints
+	addIgnored      hint.List                       // see addIgnoredHints
 	// These return the commands for a snapshot.
-	diff, restore, acknowledge func(snapshot string) string
+	diff, restore, acknowledge func(snapshot string) hint.Hint
 	// These are empty if no task is known to write the replica. A relayed one has only acknowledgeAll.
-	rollBack, acknowledgeAll, routine string
-	acknowledgeNewer                  string // ends all alarms about newer work
+	rollBack, acknowledgeAll, routine hint.Hint
+	acknowledgeNewer                  hint.Hint // ends all alarms about newer work
 }
 
 func (at alarmPlace) locate() (pool, name string) {
@@ -174,11 +173,11 @@ func (at alarmPlace) locate() (pool, name string) {
 }
 
 // withDisk prepends the step that hints need while the disk of at is away.
-func (at alarmPlace) withDisk(hints []string) []string {
+func (at alarmPlace) withDisk(hints hint.List) hint.List {
 	if at.unplugged == "" {
 		return hints
 	}
-	return step.Append(append([]string{"first plug in " + at.unplugged}, hints...), at.giveUp...)
+	return append(hint.List{hint.Say("first plug in %s", at.unplugged)}, hints...).Append(at.giveUp...)
 }
 
 // alarmConditions returns one condition for each alarm.
@@ -227,18 +226,18 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
 		holderID: c.ID.Holder, key: string(c.ID.Key), subvolumes: append([]btrfs.UUID{c.Share}, c.EarlierShares...),
-		restore: func(snapshot string) string {
+		restore: func(snapshot string) hint.Hint {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
-				return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", writer.Name, snapshot, as)
+				return hint.TaskRestore.For(writer.Name).With("--snapshot", snapshot).With("--as", as)
 			}
-			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", address, snapshot, as))
+			return svc.View.On(c.ID.Holder, hint.ReplicaRestore.For(address).With("--snapshot", snapshot).With("--as", as))
 		},
-		acknowledge: func(snapshot string) string {
+		acknowledge: func(snapshot string) hint.Hint {
 			if all := slices.Concat(c.Alarms, c.Accepted); len(all) == 1 && all[0].Kind == model.MassChange { // the only alarm needs no name
-				return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", address))
+				return svc.View.On(c.ID.Holder, hint.ReplicaAcknowledge.For(address))
 			}
-			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", address, snapshot))
+			return svc.View.On(c.ID.Holder, hint.ReplicaAcknowledge.For(address, snapshot))
 		},
 	}
 	if isAway {
@@ -250,7 +249,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	}
 	at.acknowledgeNewer = svc.View.On(c.ID.Holder, acknowledgeNewerWork(svc.Peers.NameOf(c.ID.Source)))
 	if writer.Kind.OfShare() || writer.Kind == lifecycle.Relay {
-		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
+		at.acknowledgeAll = svc.View.On(c.ID.Holder, hint.Acknowledge.With("--from", svc.Peers.NameOf(c.ID.Source)))
 	}
 	if writer.Kind.OfShare() {
 		at.host = tree.Host(c)
@@ -259,7 +258,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 	if c.ID.Holder == svc.Me || writer.Kind.OfShare() { // the answer on a source leads to its targets
 		at.routine = svc.routineHint(svc.Me, c.ID.Source, at.share)
 	}
-	at.diff = func(snapshot string) string {
+	at.diff = func(snapshot string) hint.Hint {
 		if c.ID.Source == svc.Me && writer.Kind.OfShare() {
 			return diffHint(writer.PoolName+":"+writer.ShareName, snapshot)
 		}
@@ -280,23 +279,23 @@ func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPl
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
 		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
 		holderID: svc.Me, key: t.ShareName, subvolumes: append([]btrfs.UUID{t.Share.Subvolume}, t.Former...),
-		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()), acknowledgeNewer: acknowledgeNewerWork(svc.Name()),
-		restore: func(snapshot string) string {
-			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
+		acknowledgeAll: hint.Acknowledge.With("--from", svc.Name()), acknowledgeNewer: acknowledgeNewerWork(svc.Name()),
+		restore: func(snapshot string) hint.Hint {
+			return hint.TaskRestore.For(t.Name).With("--snapshot", snapshot).With("--as", restoredName(t.ShareName, snapshot))
 		},
-		acknowledge: func(snapshot string) string {
-			return shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.Name, snapshot)
+		acknowledge: func(snapshot string) hint.Hint {
+			return hint.SnapshotAcknowledge.For(t.Name, snapshot)
 		},
 	}
-	at.diff = func(snapshot string) string { return diffHint(at.subject, snapshot) }
+	at.diff = func(snapshot string) hint.Hint { return diffHint(at.subject, snapshot) }
 	at.host = tree.ShareOf(t)
 	at.rollBack = svc.rollBackHint(at.host)
 	at.routine = svc.routineHint(svc.Me, svc.Me, t.ShareName)
 	return at
 }
 
-func diffHint(address, snapshot string) string {
-	return shell.Command("sudo btrmesh snapshot diff %s %s", address, snapshot)
+func diffHint(address, snapshot string) hint.Hint {
+	return hint.SnapshotDiff.For(address, snapshot)
 }
 
 // restoredName returns a name for a restored snapshot that needs no enclosing share.

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/hosting"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -25,18 +25,17 @@ func (svc *Service) guestConditions(ctx context.Context) (list []control.Conditi
 }
 
 func unavailableGuest(g hosting.Guest) control.Condition {
-	end := shell.Command("to stop hosting it: sudo btrmesh guest end %s", g.Name)
+	end := hint.GuestEnd.For(g.Name).Intro("to stop hosting it")
 	if readOnly, isReadOnly := errors.AsType[*hosting.ReadOnlyError](g.Problem); isReadOnly {
 		return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, append(fail.RemountHints(readOnly.MountPoint), end),
 			"the vault of guest %s cannot be written, because %v.", g.Name, readOnly)
 	}
 	if !errors.Is(g.Problem, host.ErrNotThere) {
-		return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo dmesg | tail", end},
+		return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, hint.List{hint.Shell("sudo dmesg | tail"), end},
 			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, shell.Plain(g.Problem.Error()))
 	}
-	end = step.Command(shell.Command("sudo btrmesh guest end %s", g.Name)).AsLastResort().String()
-	hostAgain := shell.Command("if the disk was replaced: sudo btrmesh vault host %s --quota %s --min-keep %s",
-		g.Directory, input.SizeText(g.QuotaBytes), input.SecondsText(int64(g.MinKeep.Seconds())))
-	return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, []string{"sudo mount -a", hostAgain, end},
+	end = hint.GuestEnd.For(g.Name).AsLastResort()
+	hostAgain := hint.VaultHost.For(g.Directory).With("--quota", input.SizeText(g.QuotaBytes)).With("--min-keep", input.SecondsText(int64(g.MinKeep.Seconds()))).Intro("if the disk was replaced")
+	return apiview.Condition(codeGuestUnavailable, g.Name, control.Degraded, hint.List{hint.Shell("sudo mount -a"), hostAgain, end},
 		"the vault of guest %s is not in %s; its disk may not be mounted.", g.Name, g.Directory)
 }

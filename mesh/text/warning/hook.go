@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/apiview"
@@ -18,12 +19,12 @@ func failedHooks(me state.Appliance, tasks []control.Task) (list []control.Condi
 		if i < 0 {
 			continue
 		}
-		var hints []string
+		var hints hint.List
 		if f.Command != "" {
-			hints = append(hints, f.Command)
+			hints = append(hints, hint.Text(f.Command))
 		}
 		if !tasks[i].Relay { // only a new snapshot of its source runs the hooks of a relay
-			hints = append(hints, shell.Command("once the hook works: sudo btrmesh sync %s", f.Pool+":"+f.Share))
+			hints = append(hints, hint.Sync.For(f.Pool+":"+f.Share).Intro("once the hook works"))
 		}
 		c := apiview.Condition(control.NoteHookFailed, f.Pool+":"+f.Share, control.Note, hints, "%s.", describeFailedHook(f, f.Share))
 		c.Scope.Cause = control.CauseID{Code: control.NoteHookFailed, Subject: f.Hook} // one broken hook fails for every share

@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -42,16 +42,16 @@ func (svc *Service) withheldForKeys(me state.Appliance) (list []control.Conditio
 }
 
 // holdsKeysHints returns the commands that give a share an encrypted copy, or accept that it has none.
-func (svc *Service) holdsKeysHints(share string) []string {
-	encrypt := "btrmesh vault add --help  # a copy in a vault is encrypted"
+func (svc *Service) holdsKeysHints(share string) hint.List {
+	encrypt := hint.VaultAdd.Help().Remark("a copy in a vault is encrypted")
 	if vaults := svc.VaultJobs.Vaults.All(); len(vaults) > 0 {
-		encrypt = shell.Command("sudo btrmesh protect %s --to %s --every 1h  # a copy in a vault is encrypted", share, vaults[0].Name())
+		encrypt = hint.Protect.For(share).With("--to", vaults[0].Name()).With("--every", "1h").Remark("a copy in a vault is encrypted")
 	}
-	hints := []string{encrypt}
+	hints := hint.List{encrypt}
 	if container.IsInside() {
-		hints = append(hints, "or stop the container, move its state to a subvolume of its own, and name that in compose.yaml")
+		hints = append(hints, hint.Say("or stop the container, move its state to a subvolume of its own, and name that in compose.yaml"))
 	}
-	return append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # if it needs no copy", codeHoldsKeys, share))
+	return append(hints, hint.NoticeDismiss.For(codeHoldsKeys, share).Remark("if it needs no copy"))
 }
 
 // trackKeys updates and returns the records of the subvolumes that have or had this appliance's keys.
@@ -75,7 +75,7 @@ func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (l
 	remedies := svc.exposures(svc.trackKeys(me, inv), inv)
 	for _, place := range slices.Sorted(maps.Keys(remedies)) {
 		hints := append(remedies[place],
-			shell.Command("sudo btrmesh notice dismiss %s %s  # if you trust everyone who can read it", codeKeysExposed, place))
+			hint.NoticeDismiss.For(codeKeysExposed, place).Remark("if you trust everyone who can read it"))
 		c := apiview.Condition(codeKeysExposed, place, control.Degraded, hints,
 			"the copies on %s include the keys of %s, unencrypted. Anyone who can read them can act as %[2]s and open its vaults.",
 			place, svc.Name())
@@ -85,11 +85,11 @@ func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (l
 }
 
 // exposures returns the commands that end the exposure of the keys, by APPLIANCE:POOL.
-func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory) map[string][]string {
-	remedies := map[string][]string{}
-	add := func(holder certs.ID, pool, hint string) {
-		if at := svc.Peers.NameOf(holder) + ":" + pool; !slices.Contains(remedies[at], hint) {
-			remedies[at] = append(remedies[at], hint)
+func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory) map[string]hint.List {
+	remedies := map[string]hint.List{}
+	add := func(holder certs.ID, pool string, fix hint.Hint) {
+		if at := svc.Peers.NameOf(holder) + ":" + pool; !remedies[at].Has(fix) {
+			remedies[at] = append(remedies[at], fix)
 		}
 	}
 	hasKeys := func(subvolume btrfs.UUID) bool {
@@ -99,18 +99,18 @@ func (svc *Service) exposures(places []state.KeyPlace, inv *inventory.Inventory)
 	for _, place := range places {
 		unlisted := slices.Clone(place.CopiedTo)
 		for _, c := range health.CopiesWithKeys(inv, place) {
-			hint := shell.Command("sudo btrmesh replica delete %s", c.Address)
+			fix := hint.ReplicaDelete.For(c.Address)
 			if writer, _ := inv.Writer(c.Route()); writer.Phase.Runs() && !hasKeys(c.Share) {
-				hint = shell.Command("sudo btrmesh snapshot delete %s --before 'just now'  # after the next run; it keeps the newest", c.Address)
+				fix = hint.SnapshotDelete.For(c.Address).With("--before", "just now").Remark("after the next run; it keeps the newest")
 			}
 			if writer, _ := inv.Writer(c.Route()); writer.Phase.Runs() && hasKeys(c.Share) {
-				add(c.ID.Holder, c.PoolName, shell.Command("sudo btrmesh task archive %s", writer.Name))
+				add(c.ID.Holder, c.PoolName, hint.TaskArchive.For(writer.Name))
 			}
-			add(c.ID.Holder, c.PoolName, svc.View.On(c.ID.Holder, hint))
+			add(c.ID.Holder, c.PoolName, svc.View.On(c.ID.Holder, fix))
 			unlisted = slices.DeleteFunc(unlisted, func(at state.PolicyTarget) bool { return at.Appliance == c.ID.Holder && at.Pool == c.PoolName })
 		}
 		for _, at := range unlisted {
-			add(at.Appliance, at.Pool, svc.View.On(at.Appliance, "btrmesh replica list  # mount the pool, and delete the replica with the keys"))
+			add(at.Appliance, at.Pool, svc.View.On(at.Appliance, hint.ReplicaList.Remark("mount the pool, and delete the replica with the keys")))
 		}
 	}
 	return remedies

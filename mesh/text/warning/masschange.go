@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/incident"
@@ -71,19 +71,19 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 	shown := svc.describeAlarm(at, a)
 	isEarlier := !at.changes.Latest().Includes(at.share, a)
 	if isEarlier && at.changes.Latest().In(at.share).HasEvidence() {
-		at.rollBack = "" // it would return to the start of the attack
+		at.rollBack = hint.Hint{} // it would return to the start of the attack
 	}
 	var c control.Condition
 	switch {
 	case shown.Reversed:
-		c = apiview.Condition(codeMassChange, subject, control.Degraded, []string{at.acknowledge(a.Snapshot)},
+		c = apiview.Condition(codeMassChange, subject, control.Degraded, hint.List{at.acknowledge(a.Snapshot)},
 			counted+", and have since been rolled back. The "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
 	case shown.Scrambled > 0:
-		c = apiview.Condition(codeMassChange, subject, control.Degraded, given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
+		c = apiview.Condition(codeMassChange, subject, control.Degraded, hint.Given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
 			ransomwarePrefix+counted+", and at least %d are now unreadable. The "+pinned,
 			a.Lost, a.Files, at.name, min(shown.Scrambled, a.Lost), a.Snapshot, at.place)
 	default:
-		hints := given(at.diff(a.Snapshot), at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine)
+		hints := hint.Given(at.diff(a.Snapshot), at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine)
 		c = apiview.Condition(codeMassChange, subject, control.Degraded, hints,
 			counted+". They can be restored: the "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
 	}
@@ -95,10 +95,6 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 		c.Scope.Traces, c.Scope.Folder = svc.tracesOf(at, a)
 	}
 	return c
-}
-
-func given(hints ...string) []string {
-	return seq.Filter(hints, func(hint string) bool { return hint != "" })
 }
 
 // sameChange returns the alarms of all places about the change that raised a.
@@ -125,41 +121,41 @@ func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
 }
 
 // incidentHints returns the hints for a cause with several warnings. They concern only the latest incident.
-func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) []string {
+func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) hint.List {
 	latest := at.changes.Latest()
 	switch {
 	case a.NeedsOwnDecision():
-		return given(at.rollBack, at.acknowledge(a.Snapshot))
-	case at.acknowledgeAll == "":
+		return hint.Given(at.rollBack, at.acknowledge(a.Snapshot))
+	case at.acknowledgeAll.IsZero():
 		return nil
 	case len(latest.Open()) == 0:
-		return []string{svc.acknowledgeLatest(at)}
+		return hint.List{svc.acknowledgeLatest(at)}
 	}
-	restore := cmp.Or(svc.rollBackLatest(at), at.restore(a.Snapshot))
+	restore := hint.First(svc.rollBackLatest(at), at.restore(a.Snapshot))
 	if latest.HasEvidence() {
-		return []string{restore, svc.acknowledgeLatest(at)}
+		return hint.List{restore, svc.acknowledgeLatest(at)}
 	}
-	hints := []string{at.diffOfLargest(a), restore, svc.acknowledgeLatest(at)}
+	hints := hint.List{at.diffOfLargest(a), restore, svc.acknowledgeLatest(at)}
 	if at.node.Parent() == nil { // the answer for a share covers its parts
 		hints = append(hints, at.routine)
 	}
-	return given(hints...)
+	return hint.Given(hints...)
 }
 
 // diffOfLargest is like diff for the largest change of the latest incident. fallback is an alarm of at.
-func (at alarmPlace) diffOfLargest(fallback model.Alarm) string {
+func (at alarmPlace) diffOfLargest(fallback model.Alarm) hint.Hint {
 	latest := at.changes.Latest().Open()
-	hint, largest := at.diff(fallback.Snapshot), int64(-1)
+	fix, largest := at.diff(fallback.Snapshot), int64(-1)
 	for _, other := range at.others {
 		for _, a := range other.alarms {
 			hasAlarm := func(c incident.Change) bool { return c.Name == other.share && slices.Contains(c.Alarms, a) }
 			if a.Lost > largest && other.source == at.source && slices.ContainsFunc(latest, hasAlarm) {
-				hint = other.diff(a.Snapshot)
+				fix = other.diff(a.Snapshot)
 				largest = a.Lost
 			}
 		}
 	}
-	return hint
+	return fix
 }
 
 // outermost names those of the subvolumes that are not inside another one.
@@ -168,17 +164,17 @@ func outermost(shares []incident.Share) []string {
 }
 
 // rollBackHint returns the command that rolls back a share. host is nil for a relay, which has no such command.
-func (svc *Service) rollBackHint(host *sharetree.Share) string {
+func (svc *Service) rollBackHint(host *sharetree.Share) hint.Hint {
 	if host == nil {
-		return ""
+		return hint.Hint{}
 	}
-	return svc.View.Adviser.BeforeAlarm(host, host.Address()).String()
+	return svc.View.Adviser.BeforeAlarm(host, host.Address())
 }
 
 // rollBackLatest is like rollBackHint for all shares of the latest incident that are live on the same appliance as that of at.
-func (svc *Service) rollBackLatest(at alarmPlace) string {
+func (svc *Service) rollBackLatest(at alarmPlace) hint.Hint {
 	if at.host == nil {
-		return ""
+		return hint.Hint{}
 	}
 	open := at.changes.Latest().Open()
 	var addresses []string
@@ -192,22 +188,20 @@ func (svc *Service) rollBackLatest(at alarmPlace) string {
 		return at.rollBack
 	}
 	slices.Sort(addresses)
-	return svc.View.Adviser.BeforeAlarm(at.host, sharetree.OfNames(slices.Compact(addresses)).RootNames()...).String()
+	return svc.View.Adviser.BeforeAlarm(at.host, sharetree.OfNames(slices.Compact(addresses)).RootNames()...)
 }
 
 // acknowledgeLatest returns the command that ends the alarms which the holder of at has about the latest incident.
-func (svc *Service) acknowledgeLatest(at alarmPlace) string {
+func (svc *Service) acknowledgeLatest(at alarmPlace) hint.Hint {
 	latest := at.changes.Latest().Shares()
 	if slices.Equal(latest, at.changes.Shares()) {
 		return at.acknowledgeAll
 	}
-	from := shell.Command(" --from %s", svc.Peers.NameOf(at.source))
-	return svc.View.On(at.holderID, "sudo btrmesh acknowledge "+shell.Words(outermost(latest))+from)
+	return svc.View.On(at.holderID, hint.Acknowledge.For(outermost(latest)...).With("--from", svc.Peers.NameOf(at.source)))
 }
 
-func (svc *Service) routineHint(holder, source certs.ID, share string) string {
-	return svc.View.On(holder, shell.Command("sudo btrmesh acknowledge %s --from %s --routine  # if this is normal for it",
-		share, svc.Peers.NameOf(source)))
+func (svc *Service) routineHint(holder, source certs.ID, share string) hint.Hint {
+	return svc.View.On(holder, hint.Acknowledge.For(share).With("--from", svc.Peers.NameOf(source)).Switch("--routine").Remark("if this is normal for it"))
 }
 
 // tracesOf returns where the change of an alarm happened, if this appliance has looked, and the command that rolls back only
@@ -229,8 +223,8 @@ func (svc *Service) tracesOf(at alarmPlace, a model.Alarm) (*control.Traces, con
 		return traces, control.FolderHint{}
 	}
 	return traces, control.FolderHint{
-		Hint:     step.RollBack(at.host.Address()+"/"+best.Traces.Folder, best.Snapshot).Remark("only the folder").String(),
-		Precedes: []string{at.rollBack, svc.rollBackLatest(at)},
+		Hint:     step.RollBack(at.host.Address()+"/"+best.Traces.Folder, best.Snapshot).Remark("only the folder"),
+		Precedes: hint.List{at.rollBack, svc.rollBackLatest(at)},
 	}
 }
 

@@ -1,8 +1,8 @@
 package warning
 
 import (
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/sharetree"
@@ -20,9 +20,9 @@ func (svc *Service) moveConditions(tree *sharetree.Tree) (list []control.Conditi
 	})
 	for _, m := range moves {
 		c, summary := svc.describeMove(m)
-		c.Hints = step.Hints(svc.View.Adviser.ForMove(m)...)
+		c.Hints = svc.View.Adviser.ForMove(m)
 		c.Scope = noteScope(c.Code, m.ShareName, summary)
-		c.Scope.CommonHints = step.Hints(svc.View.Adviser.ForMove(m, seq.Filter(moves, m.GoesWith)...)...)
+		c.Scope.CommonHints = svc.View.Adviser.ForMove(m, seq.Filter(moves, m.GoesWith)...)
 		list = append(list, c)
 	}
 	return list
@@ -40,8 +40,8 @@ func nodesOf(shares []unsafeShare) []*sharetree.Share {
 func (svc *Service) scopeDiverged(list []control.Condition, shares []unsafeShare) {
 	nodes := nodesOf(shares)
 	for _, share := range shares {
-		end := step.Hints(svc.View.Adviser.EndDivergence(share.Protection, nodes...)...)
-		list[share.condition].Scope.CommonHints = append([]string{"btrmesh status --check  # shows how to list the changed files"}, end...)
+		end := svc.View.Adviser.EndDivergence(share.Protection, nodes...)
+		list[share.condition].Scope.CommonHints = append(hint.List{hint.Status.Switch("--check").Remark("shows how to list the changed files")}, end...)
 	}
 }
 
@@ -51,7 +51,7 @@ func (svc *Service) scopeTakenOver(list []control.Condition, shares []unsafeShar
 	for _, share := range shares {
 		c := &list[share.condition]
 		home := svc.Peers.NameOf(share.Share.Appliance)
-		c.Hints = step.Hints(svc.View.Adviser.ForTakenOver(share.Protection, nodes...)...)
+		c.Hints = svc.View.Adviser.ForTakenOver(share.Protection, nodes...)
 		c.Scope = control.Scope{
 			Cause: control.CauseID{Code: c.Code, Subject: home + " after a failover"}, Shares: []string{share.Name}, Appliances: c.Scope.Appliances,
 			Summary: "shares of " + home + " have no copy, because another appliance has taken them over", Symptom: true,

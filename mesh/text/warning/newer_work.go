@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
@@ -16,9 +17,9 @@ import (
 
 // newerWorkCondition offers the restore of an abandoned snapshot until that is done, and then only the acknowledgement.
 func newerWorkCondition(inv *inventory.Inventory, at alarmPlace, subject string, a model.Alarm) control.Condition {
-	hints := []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)}
+	hints := hint.List{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)}
 	if name, isDone := at.restoredAs(a); isDone {
-		hints = []string{at.acknowledge(a.Snapshot) + shell.Command("  # once you have taken what you need from %s", name)}
+		hints = hint.List{at.acknowledge(a.Snapshot).Remark("once you have taken what you need from " + shell.Quote(name))}
 	}
 	return apiview.Condition(codeAbandoned, subject, control.Degraded, at.withDisk(slices.Concat(at.addIgnored, hints)),
 		"snapshot %s of %s has %s that a restore left out. It is kept on %s until you acknowledge this.",
@@ -36,29 +37,29 @@ func lackedBy(inv *inventory.Inventory, source certs.ID) string {
 }
 
 // addIgnoredHints returns the hint that completes the share of at, or nil unless that was restored from a filtered copy.
-func (svc *Service) addIgnoredHints(tree *sharetree.Tree, at alarmPlace) []string {
+func (svc *Service) addIgnoredHints(tree *sharetree.Tree, at alarmPlace) hint.List {
 	for _, t := range tree.TasksOf(at.source) {
 		if t.Phase.Runs() && slices.ContainsFunc(at.subvolumes, t.BasePosition.Forks.LostIgnoredFilesOf) && tree.ShareOf(t) != nil {
-			add := shell.Command("sudo btrmesh restore %s  # once, to add the ignored files", tree.ShareOf(t).Root().Address())
-			return []string{svc.View.On(at.source, add)}
+			add := hint.Restore.For(tree.ShareOf(t).Root().Address()).Remark("once, to add the ignored files")
+			return hint.List{svc.View.On(at.source, add)}
 		}
 	}
 	return nil
 }
 
 // newerWorkHints returns the hints for all newer work of the source of at. A restore comes first while any remains to be done.
-func (at alarmPlace) newerWorkHints() []string {
+func (at alarmPlace) newerWorkHints() hint.List {
 	for _, other := range append([]alarmPlace{at}, at.others...) {
 		for _, a := range other.alarms {
 			if a.Kind != model.AbandonedBranch || other.source != at.source {
 				continue
 			}
 			if _, isDone := other.restoredAs(a); !isDone {
-				return slices.Concat(other.addIgnored, []string{other.restoreWhole(a), at.acknowledgeNewer + "  # once you have restored it"})
+				return slices.Concat(other.addIgnored, hint.List{other.restoreWhole(a), at.acknowledgeNewer.Remark("once you have restored it")})
 			}
 		}
 	}
-	return []string{at.acknowledgeNewer + "  # once you have taken what you need from the restored shares"}
+	return hint.List{at.acknowledgeNewer.Remark("once you have taken what you need from the restored shares")}
 }
 
 // restoredAs returns the local share that a hint has made from the snapshot of an alarm, alone or as a part.
@@ -78,7 +79,7 @@ func (at alarmPlace) restoredAs(a model.Alarm) (string, bool) {
 }
 
 // restoreWhole returns the command that restores the snapshot of an alarm, with the shares around it that have that alarm too.
-func (at alarmPlace) restoreWhole(a model.Alarm) string {
+func (at alarmPlace) restoreWhole(a model.Alarm) hint.Hint {
 	isSame := func(b model.Alarm) bool { return b.Kind == a.Kind && b.Snapshot == a.Snapshot }
 	for _, other := range slices.Concat(at.node.Around(), at.node.Items) {
 		isDone := at.isRestoredFrom(other.subvolumes, restoredName(other.key, a.Snapshot))
@@ -93,6 +94,6 @@ func (at alarmPlace) isRestoredFrom(subvolumes []btrfs.UUID, name string) bool {
 	return slices.ContainsFunc(subvolumes, func(of btrfs.UUID) bool { return at.restored[inventory.RestoredCopy{Name: name, Of: of}] })
 }
 
-func acknowledgeNewerWork(source string) string {
-	return shell.Command("sudo btrmesh acknowledge --newer-work --from %s", source)
+func acknowledgeNewerWork(source string) hint.Hint {
+	return hint.Acknowledge.Switch("--newer-work").With("--from", source)
 }

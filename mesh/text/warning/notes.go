@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -37,9 +38,9 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 			return part.Pool == s.Pool && part.Share == s.Name+"/"+inside[0] && part.Phase == task.Disabled
 		}
 		if i := slices.IndexFunc(all, isPaused); i >= 0 {
-			add = shell.Command("sudo btrmesh task enable %s", all[i].Name)
+			add = hint.TaskEnable.For(all[i].Name)
 		}
-		note := apiview.Condition("share.left_out", s.Name, control.Note, []string{add},
+		note := apiview.Condition("share.left_out", s.Name, control.Note, hint.List{add},
 			"%s: %s.", s.Name, btrfs.NestedWarning(inside))
 		note.Scope = noteScope(note.Code, s.Name, "nested subvolumes have no task and are not replicated")
 		list = append(list, note)
@@ -75,14 +76,14 @@ func Folders(pool, path string, names []string, refusal func(dir string) *proble
 		dir := filepath.Join(path, name)
 		refused := refusal(dir)
 		if refused == nil {
-			note.Hints = []string{shell.Command("sudo btrmesh share convert %s", dir)}
+			note.Hints = hint.List{hint.ShareConvert.For(dir)}
 			return []control.Condition{note}
 		}
 		first = cmp.Or(first, refused)
 	}
 	note.Text += " " + shell.Plain(first.Msg)
 	note.Hints = append(slices.Clone(first.Hints),
-		shell.Command("sudo btrmesh notice dismiss %s %s  # if the files need no copy; otherwise move them into a share", CodeFolders, pool))
+		hint.NoticeDismiss.For(CodeFolders, pool).Remark("if the files need no copy; otherwise move them into a share"))
 	return []control.Condition{note}
 }
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/health"
@@ -26,7 +26,7 @@ func (svc *Service) strandedParts(me state.Appliance, inv *inventory.Inventory) 
 	for _, subject := range slices.Sorted(maps.Keys(parts)) {
 		part := parts[subject]
 		hints := append(apiview.MoveBackHints(part.Old.Path, part.Successor.Path, part.Path),
-			shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeStranded, subject))
+			hint.NoticeDismiss.For(codeStranded, subject).Remark("to do without it"))
 		c := apiview.Condition(codeStranded, subject, control.Degraded, hints,
 			"%s lacks its nested subvolume %s, which stayed in %s and is no longer copied.", part.Successor.Name, part.Path, part.Old.Name)
 		list = append(list, dismissible(me, c))
@@ -44,12 +44,12 @@ func (svc *Service) unsentParts(inv *inventory.Inventory, shares []health.Protec
 		}
 		target := svc.Peers.NameOf(t.Target)
 		level := control.Degraded
-		hint := advice.AddTask(part.Address, target, t.TargetPool, t.Settings)
+		fix := advice.AddTask(part.Address, target, t.TargetPool, t.Settings)
 		if part.Disabled != "" {
 			level = control.Note
-			hint = shell.Command("sudo btrmesh task enable %s", part.Disabled)
+			fix = hint.TaskEnable.For(part.Disabled)
 		}
-		c := apiview.Condition("replica.incomplete", part.Path+" of "+svc.replicaSubject(t.Route()), level, []string{hint},
+		c := apiview.Condition("replica.incomplete", part.Path+" of "+svc.replicaSubject(t.Route()), level, hint.List{fix},
 			"the copy of %s on %s:%s does not count: no task sends it the nested subvolume %s.", t.ShareName, target, t.TargetPool, part.Path)
 		c.CanWait = true // a relay may be about to add the task
 		c.Scope = svc.replicaScope(c.Code, t.Route(), t.ShareName, "lack nested subvolumes")

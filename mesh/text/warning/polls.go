@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
@@ -72,7 +73,7 @@ func (p *polls) withFailure(list []control.Condition, now time.Time) []control.C
 	failure := control.Condition{
 		Code: codeMonitorFailed, Level: control.Critical, Since: p.tryingDate,
 		Text:  fmt.Sprintf("the shares have not been checked for %s, so new problems go unnoticed: %s.", duration, reason),
-		Hints: []string{"sudo journalctl -u btrmesh -n 50", "sudo btrmesh state check", "sudo systemctl restart btrmesh"},
+		Hints: hint.List{hint.DaemonLog, hint.StateCheck, hint.RestartDaemon},
 	}
 	return append([]control.Condition{failure}, list...)
 }

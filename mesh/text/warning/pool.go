@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -46,7 +46,7 @@ func (svc *Service) PoolConditions(v pools.View, u inventory.Usage, h btrfs.Heal
 	expected := svc.ExpectedDisk(v, u.Tasks...)
 	switch {
 	case unread != nil:
-		list = append(list, apiview.Condition("pool.unreadable", v.Name, control.Degraded, []string{pools.KernelLog},
+		list = append(list, apiview.Condition("pool.unreadable", v.Name, control.Degraded, hint.List{pools.KernelLog},
 			"%s.", pools.Unreadable(v.Name, unread)))
 	case expected.Problem != "":
 		list = append(list, apiview.Condition(codePoolGone, v.Name, control.Degraded, expected.Hints, "%s.", expected.Problem))
@@ -83,39 +83,39 @@ func (svc *Service) withShortage(list []control.Condition, v pools.View, h btrfs
 
 // healthConditions converts the btrfs health of a pool to conditions. mount is the command
 // that mounts it. A read-only mount is a problem only if the pool is in use.
-func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []control.Condition {
-	mountAgain := shell.Command("sudo umount %s && ", path) + mount
+func healthConditions(pool, path string, mount hint.Hint, inUse bool, h btrfs.Health) []control.Condition {
+	mountAgain := hint.Shell("sudo umount", path).Then(mount)
 	var list []control.Condition
 	switch {
 	case h.Aborted:
-		list = append(list, apiview.Condition("pool.aborted", pool, control.Critical, []string{"sudo dmesg | grep BTRFS", mountAgain},
+		list = append(list, apiview.Condition("pool.aborted", pool, control.Critical, hint.List{hint.Shell("sudo dmesg | grep BTRFS"), mountAgain},
 			"the kernel made pool %s read-only after an error; nothing can be written to it until it is mounted again.", pool))
 	case h.Rescue():
-		list = append(list, apiview.Condition("pool.rescue", pool, control.Degraded, []string{mountAgain},
+		list = append(list, apiview.Condition("pool.rescue", pool, control.Degraded, hint.List{mountAgain},
 			"pool %s is mounted with rescue options: it is read-only, and corruption is not detected.", pool))
 	case h.ReadOnly && inUse:
 		list = append(list, apiview.Condition(codeReadOnly, pool, control.Degraded,
-			[]string{shell.Command("sudo mount -o remount,rw %s", path)},
+			hint.List{hint.Shell("sudo mount -o remount,rw %s", path)},
 			"pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
 	}
 	for _, d := range h.Devices {
 		disk := fmt.Sprintf("%s disk %d", pool, d.ID)
 		if d.Missing {
-			replace := shell.Command("sudo btrfs replace start -B %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path)
-			list = append(list, apiview.Condition("pool.device_missing", disk, control.Critical, []string{
-				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path),
-				"if it has failed: " + replace + " && " + convertAll(path, h.Space),
+			replace := hint.Shell("sudo btrfs replace start -B %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path)
+			list = append(list, apiview.Condition("pool.device_missing", disk, control.Critical, hint.List{
+				mountAgain.Then(hint.Shell("sudo btrfs scrub start", path)).Intro("when it is connected again"),
+				replace.Then(convertAll(path, h.Space)).Intro("if it has failed"),
 			}, "disk %d of pool %s is missing: if another one fails, data is lost.", d.ID, pool))
 		}
 		if d.Errors() {
-			list = append(list, apiview.Condition(codeDeviceError, disk, control.Degraded, []string{
-				shell.Command("sudo btrfs scrub start %s", path), shell.Command("once it is repaired: sudo btrfs device stats -z %s", path),
+			list = append(list, apiview.Condition(codeDeviceError, disk, control.Degraded, hint.List{
+				hint.Shell("sudo btrfs scrub start %s", path), hint.Shell("sudo btrfs device stats -z %s", path).Intro("once it is repaired"),
 			}, "disk %d of pool %s (%s) counted errors: %s.", d.ID, pool, d.Path, counted(d)))
 		}
 	}
 	if slices.Contains(h.Options, "nobarrier") {
 		list = append(list, apiview.Condition("pool.nobarrier", pool, control.Degraded,
-			[]string{shell.Command("sudo mount -o remount,barrier %s", path)},
+			hint.List{hint.Shell("sudo mount -o remount,barrier %s", path)},
 			"pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
 	}
 	if len(h.Imported) > 0 {
@@ -130,12 +130,8 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 // importedCondition reports replicas that Rockstor has mounted as shares. Once they are unmounted,
 // the sweep at the next start converts them to a form that Rockstor ignores.
 func importedCondition(pool string, mounts []string) control.Condition {
-	fix := []string{"sudo umount"}
-	for _, at := range mounts {
-		fix = append(fix, shell.Command("%s", at))
-	}
 	return apiview.Condition("pool.replica_imported", pool, control.Degraded,
-		[]string{strings.Join(fix, " ") + " && sudo systemctl restart btrmesh"},
+		hint.List{hint.Shell("sudo umount", mounts...).Then(hint.RestartDaemon)},
 		"a replica in pool %s is mounted as a share. Do not delete it or its snapshots in Rockstor, "+
 			"which may delete one of your subvolumes instead.", pool)
 }
@@ -147,7 +143,7 @@ func quotaCondition(pool, path string, health btrfs.QuotaHealth) control.Conditi
 		level = control.Degraded
 	}
 	rescan, lasting := pools.QuotaHints(path)
-	return apiview.Condition("pool.quotas_inconsistent", pool, level, []string{rescan, lasting}, "%s.", pools.QuotaProblem(pool, health))
+	return apiview.Condition("pool.quotas_inconsistent", pool, level, hint.List{rescan, lasting}, "%s.", pools.QuotaProblem(pool, health))
 }
 
 // spaceConditions reports low space, a paused balance and mixed RAID profiles in a writable
@@ -159,20 +155,19 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	var list []control.Condition
 	switch least := pools.Reserve(h.Space); {
 	case h.Free == 0 && h.Data > least:
-		list = append(list, apiview.Condition(codeLowSpace, pool, control.Critical, []string{
-			shell.Command("delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 %s", path),
-			shell.Command("if that finds no space, add any disk until it is done, and remove it again: "+
-				"sudo btrfs device add DEVICE %s", path),
+		list = append(list, apiview.Condition(codeLowSpace, pool, control.Critical, hint.List{
+			hint.Shell("sudo btrfs balance start -dusage=60 %s", path).Intro("delete some files or snapshots, wait for a minute, then"),
+			hint.Shell("sudo btrfs device add DEVICE %s", path).Intro("if that finds no space, add any disk until it is done, and remove it again"),
 		},
 			"pool %s is out of metadata space, although %s are free for data.", pool, quantity.Size(h.Data)))
 	case h.Free < least:
 		list = append(list, apiview.Condition(codeLowSpace, pool, control.Degraded,
-			[]string{shell.Command("sudo btrfs filesystem usage %s", path)},
+			hint.List{hint.Shell("sudo btrfs filesystem usage %s", path)},
 			"pool %s has %s free; nothing is received into its last %d%%.", pool, quantity.Size(h.Free), pools.ReservePercent))
 	}
 	if h.BalancePaused {
 		return append(list, apiview.Condition("pool.balance_paused", pool, control.Degraded,
-			[]string{shell.Command("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
+			hint.List{hint.Shell("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
 	}
 	if slices.ContainsFunc(h.Devices, func(d btrfs.Device) bool { return d.Missing }) {
 		return list // a balance needs all disks

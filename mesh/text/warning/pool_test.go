@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 )
 
 func TestHealthConditions(t *testing.T) {
@@ -99,8 +100,8 @@ func TestHealthConditions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, w := range healthConditions("tank", "/mnt/tank", "sudo mount /mnt/tank", !c.unused, c.health) {
-				got = append(got, w.Level+": "+strings.Join(append([]string{w.Text}, w.Hints...), " | "))
+			for _, w := range healthConditions("tank", "/mnt/tank", hint.Text("sudo mount /mnt/tank"), !c.unused, c.health) {
+				got = append(got, w.Level+": "+strings.Join(append([]string{w.Text}, w.Hints.Strings()...), " | "))
 			}
 			if diff := cmp.Diff(c.want, strings.Join(got, "\n")); diff != "" {
 				t.Error(diff)

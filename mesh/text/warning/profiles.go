@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/apiview"
 )
@@ -13,7 +13,7 @@ const codeMixedProfiles = "pool.mixed_profiles"
 
 // profileConditions reports the chunks that have less redundancy than the rest of a pool. Empty ones are only a notice.
 func profileConditions(pool, path string, h btrfs.Health) (list []control.Condition) {
-	hints := []string{convertAll(path, h.Space)}
+	hints := hint.List{convertAll(path, h.Space)}
 	hasWeakMetadata := slices.ContainsFunc(h.Weak, func(w btrfs.Weak) bool { return w.Kind == "metadata" })
 	for _, w := range h.Weak {
 		subject := pool + " " + w.Kind
@@ -35,6 +35,6 @@ func profileConditions(pool, path string, h btrfs.Health) (list []control.Condit
 }
 
 // convertAll returns the command that gives every chunk the most redundant profile of its kind. It rewrites no others.
-func convertAll(path string, s btrfs.Space) string {
-	return shell.Command("sudo btrfs balance start -dconvert=%s,soft -mconvert=%s,soft %s", s.Profile, s.MetadataProfile, path)
+func convertAll(path string, s btrfs.Space) hint.Hint {
+	return hint.Shell("sudo btrfs balance start -dconvert=%s,soft -mconvert=%s,soft %s", s.Profile, s.MetadataProfile, path)
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -52,10 +52,10 @@ func (svc *Service) formerPlace(place state.FormerPlace, inv *inventory.Inventor
 	case !svc.Members.Has(place.Holder):
 		name = describeStranger(place, inv.TasksOf(svc.Me))
 	}
-	hints := step.Hints(svc.View.Adviser.ForFormerPlace(inv, place)...)
-	hints = append(hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to do without it", codeFormerPlace, subject))
+	hints := svc.View.Adviser.ForFormerPlace(inv, place)
+	hints = append(hints, hint.NoticeDismiss.For(codeFormerPlace, subject).Remark("to do without it"))
 	target := state.PolicyTarget{Appliance: place.Holder, Pool: place.Pool}
-	hints = step.Append(hints, svc.View.Adviser.ForAbsentPlace(inv, svc.Me, target)...)
+	hints = hints.Append(svc.View.Adviser.ForAbsentPlace(inv, svc.Me, target)...)
 	return apiview.Condition(codeFormerPlace, subject, control.Degraded, hints,
 		"%s had copies before the recovery, and gets none now. It may have newer work.", name)
 }
@@ -95,7 +95,7 @@ func failedRecoveryTests(tests []control.LastRecoveryTest) (list []control.Condi
 	for _, test := range seq.Filter(tests, func(t control.LastRecoveryTest) bool { return !t.FailedAt.IsZero() }) {
 		place := test.Appliance + ":" + test.Pool
 		list = append(list, apiview.Condition("recovery.test_failed", place, control.Degraded,
-			step.Hints(step.TestRecovery(place).Remark("shows the cause, or ends this warning")),
+			hint.List{step.TestRecovery(place).Remark("shows the cause, or ends this warning")},
 			"%s did not pass its last recovery test.", place))
 	}
 	return list

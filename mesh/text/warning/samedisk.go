@@ -3,7 +3,7 @@ package warning
 import (
 	"slices"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -20,9 +20,9 @@ func (svc *Service) placesOnSameDisk(me state.Appliance, inv *inventory.Inventor
 			continue
 		}
 		d := inventory.SameDiskDismissal(t)
-		hints := []string{
-			"lsblk  # choose a place on another disk",
-			shell.Command("sudo btrmesh notice dismiss %s %s  # to count it anyway", d.Code, d.Subject),
+		hints := hint.List{
+			hint.Say("lsblk  # choose a place on another disk"),
+			hint.NoticeDismiss.For(d.Code, d.Subject).Remark("to count it anyway"),
 		}
 		c := apiview.Condition(d.Code, d.Subject, control.Degraded, hints,
 			"%s is on the same disk as pool %s, so its copies would be lost with the shares.", t.TargetPool, t.PoolName)

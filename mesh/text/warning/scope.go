@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/health"
@@ -26,9 +26,6 @@ const codeLost = "share.lost"
 
 // codeUncontinued identifies the cause of the warnings about the copies that a recovery has not reached.
 const codeUncontinued = "share.uncontinued"
-
-// syncHint runs all tasks of an appliance.
-const syncHint = "sudo btrmesh sync"
 
 // Codes of the conditions that keep every run to an appliance, or every run from or into a pool, from working.
 var (
@@ -89,7 +86,7 @@ func (svc *Service) scopeTasks(list []control.Condition, inv *inventory.Inventor
 		i, isListed := index[own.ID()]
 		if hasCondition && isListed {
 			list[i].Scope = svc.taskScope(t, entry)
-			list[i].Hints = step.Append(list[i].Hints, svc.View.Adviser.ForAbsentTarget(inv, entry)...)
+			list[i].Hints = list[i].Hints.Append(svc.View.Adviser.ForAbsentTarget(inv, entry)...)
 		}
 		if hasCondition && isListed && root >= 0 {
 			list[i].Scope = effectOf(list[root], list[i].Scope)
@@ -98,7 +95,7 @@ func (svc *Service) scopeTasks(list []control.Condition, inv *inventory.Inventor
 		if backlog, isListed := index[control.CauseID{Code: codeBacklog, Subject: t.Name}]; isListed {
 			list[backlog].Scope = control.Scope{
 				Cause: control.CauseID{Code: codeBacklog, Subject: t.Pool}, Shares: []string{t.Share}, Appliances: []string{t.Target},
-				Summary: "unsent snapshots in pool " + t.Pool + " are not all kept", CommonHints: []string{"btrmesh status --check"},
+				Summary: "unsent snapshots in pool " + t.Pool + " are not all kept", CommonHints: hint.List{hint.Status.Switch("--check")},
 			}
 		}
 	}
@@ -124,13 +121,13 @@ func (svc *Service) taskScope(t control.Task, entry inventory.Task) control.Scop
 		Summary: "runs to " + place + " fail: " + strings.TrimSuffix(t.Reason, "."),
 	}
 	if len(t.Hints) == 0 {
-		scope.CommonHints = []string{"btrmesh history --failed", syncHint}
+		scope.CommonHints = hint.List{hint.History.Switch("--failed"), hint.Sync}
 	}
 	switch {
 	case t.Code == "":
 		scope.Cause.Code = codeTaskLate
 		scope.Summary = "the copies on " + place + " are late"
-		scope.CommonHints = []string{"btrmesh task list --late", syncHint}
+		scope.CommonHints = hint.List{hint.TaskList.Switch("--late"), hint.Sync}
 		scope.Symptom = true
 	case t.LocalOnly, svc.lacksSpaceOnSource(t):
 		scope.Cause.Subject = svc.Name() + ":" + t.Pool
@@ -170,7 +167,7 @@ func (svc *Service) firstCopyScope(source certs.ID, share string) control.Scope 
 	return control.Scope{
 		Cause: control.CauseID{Code: codeFirstCopy, Subject: name}, Shares: []string{share}, Appliances: []string{name},
 		Summary:     "first copies from " + name + " are in progress",
-		CommonHints: []string{svc.View.On(source, "btrmesh task list")},
+		CommonHints: hint.List{svc.View.On(source, hint.TaskList)},
 		Symptom:     true, Expected: true,
 	}
 }
@@ -224,7 +221,7 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	if svc.View.Adviser.IsLostWithDisk(p) {
 		scope.Cause.Code = codeLost
 		scope.Summary = "shares of " + name + " are missing together with their local snapshots, and have not been recovered"
-		scope.CommonHints = step.Hints(svc.View.Adviser.ForLostDisk(p)...)
+		scope.CommonHints = svc.View.Adviser.ForLostDisk(p)
 	}
 	if member := svc.View.Adviser.MovedTo(p); member != "" {
 		scope.Cause.Subject = name + " to " + member
@@ -268,7 +265,7 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	if p.Status == health.Offline {
 		scope.Summary = "the copies from " + name + " on " + place + " are offline"
 	} else {
-		scope.CommonHints = []string{svc.View.On(source, "btrmesh task list"), svc.View.On(source, syncHint)}
+		scope.CommonHints = hint.List{svc.View.On(source, hint.TaskList), svc.View.On(source, hint.Sync)}
 	}
 	return scope
 }

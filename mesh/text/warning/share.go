@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/shell"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -40,11 +40,11 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 	for _, t := range inv.Tasks() {
 		source := t.Share.Appliance
 		if (source == svc.Me || t.Target == svc.Me) && t.Phase.Runs() && inv.Missing(t) {
-			hint := svc.View.On(source, shell.Command("sudo btrmesh task run %s --wait", t.Name))
-			missing := apiview.Condition("replica.missing", svc.replicaSubject(t.Route()), control.Degraded, []string{hint},
+			fix := svc.View.On(source, hint.TaskRun.For(t.Name).Switch("--wait"))
+			missing := apiview.Condition("replica.missing", svc.replicaSubject(t.Route()), control.Degraded, hint.List{fix},
 				"the replica of %s is missing from %s:%s.", t.ShareName, svc.Peers.NameOf(t.Target), t.TargetPool)
 			missing.Scope = svc.replicaScope(missing.Code, t.Route(), t.ShareName, "are missing")
-			missing.Scope.CommonHints = []string{svc.View.On(source, syncHint)}
+			missing.Scope.CommonHints = hint.List{svc.View.On(source, hint.Sync)}
 			list = append(list, missing)
 		}
 	}
@@ -53,19 +53,19 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 		if !involved || (c.State != inventory.Damaged && c.State != inventory.Modified) {
 			continue
 		}
-		var hints []string
+		var hints hint.List
 		t, hasWriter := inv.Writer(c.Route())
 		canSend := hasWriter && t.Phase.Runs() && t.Drift == "" && !c.SourceDamaged
 		if canSend && model.IsVault(c.PoolName) {
-			hints = append(hints, shell.Command("sudo btrmesh task run %s --wait", t.Name))
+			hints = append(hints, hint.TaskRun.For(t.Name).Switch("--wait"))
 		} else if canSend {
 			if c.State == inventory.Damaged && c.Repairable {
-				hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica repair %s", c.Address)))
+				hints = append(hints, svc.View.On(c.ID.Holder, hint.ReplicaRepair.For(c.Address)))
 			}
-			hints = append(hints, svc.View.On(c.ID.Source, shell.Command("sudo btrmesh task run %s --full", t.Name)),
-				svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address)))
+			hints = append(hints, svc.View.On(c.ID.Source, hint.TaskRun.For(t.Name).Switch("--full")),
+				svc.View.On(c.ID.Holder, hint.ReplicaVerify.For(c.Address).Switch("--deep")))
 		}
-		hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("btrmesh replica snapshots %s", c.Address)))
+		hints = append(hints, svc.View.On(c.ID.Holder, hint.ReplicaSnapshots.For(c.Address)))
 		unusable := apiview.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
 			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State)
 		unusable.Scope = svc.replicaScope(unusable.Code, c.Route(), shareOf(inv, c), "are "+string(c.State)+" and do not count as copies")
@@ -81,21 +81,21 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 
 // withoutRepair adds the ways to end the warning about a copy that no run will replace. It may still have intact files.
 func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) control.Condition {
-	const why = "  # no task will repair it; the remaining files stay"
-	accept := shell.Command("sudo btrmesh notice dismiss %s %s", warning.Code, warning.Subject) + why
-	remove := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica delete %s", c.Address))
+	const why = "no task will repair it; the remaining files stay"
+	accept := hint.NoticeDismiss.For(warning.Code, warning.Subject).Remark(why)
+	remove := svc.View.On(c.ID.Holder, hint.ReplicaDelete.For(c.Address))
 	// A check lists the damaged snapshots too, and it notices if the uploads of other shares have replaced the lost data.
 	if vault, isVault := model.VaultOf(c.PoolName); isVault {
-		warning.Hints = []string{shell.Command("sudo btrmesh vault check %s", vault)}
+		warning.Hints = hint.List{hint.VaultCheck.For(vault)}
 	}
 	warning.Hints = append(warning.Hints, accept, remove)
 	// A dismissal lasts until the text changes, and must not cover the snapshots of later runs.
 	if c.SnapshotName != "" {
 		warning.Text += " Its newest snapshot is " + shell.Plain(c.SnapshotName) + "."
 	}
-	warning.Scope.CommonHints = []string{
-		"btrmesh status --check  # shows the commands for each copy",
-		shell.Command("sudo btrmesh notice dismiss %s  # only for the copies that no task will repair", warning.Code),
+	warning.Scope.CommonHints = hint.List{
+		hint.Status.Switch("--check").Remark("shows the commands for each copy"),
+		hint.NoticeDismiss.For(warning.Code).Remark("only for the copies that no task will repair"),
 	}
 	return warning
 }
@@ -120,7 +120,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 	for _, p := range shares {
 		if p.Goal.Surplus != "" && p.CurrentCopies() > p.Goal.Wanted {
 			surplus := apiview.Condition("policy.surplus", p.Goal.Surplus, control.Note,
-				[]string{shell.Command("sudo btrmesh task archive %s", p.Goal.Surplus)},
+				hint.List{hint.TaskArchive.For(p.Goal.Surplus)},
 				"%s has %d copies, and policy %s wants %d.", p.Name, p.CurrentCopies(), p.Goal.Policy, p.Goal.Wanted)
 			surplus.Scope = noteScope(surplus.Code, p.Name, "shares have more copies than their policy wants")
 			list = append(list, surplus)
@@ -133,7 +133,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 			c := svc.View.ShareCondition(p)
 			c.CanWait = p.Severity != health.Critical
 			if slices.Contains(symptoms, p.Status) && p.Status != health.SourceOffline {
-				c.Hints = step.Append(c.Hints, svc.View.Adviser.ForAbsentPlaces(inv, p)...)
+				c.Hints = c.Hints.Append(svc.View.Adviser.ForAbsentPlaces(inv, p)...)
 			}
 			c.Scope = svc.shareScope(list[:causes], inv, p)
 			if p.Status == health.Diverged {

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/apiview"
@@ -55,7 +55,7 @@ func (svc *Service) Snooze(s state.Snooze, dry bool) ([]control.Snooze, error) {
 		}
 		others := slices.DeleteFunc(svc.lasting(me.Snoozes), s.HasSameSubject)
 		if len(others) >= maxSnoozes {
-			return problem.Usage("at most %d snoozes can be active.", maxSnoozes).Hint("btrmesh alert list")
+			return problem.Usage("at most %d snoozes can be active.", maxSnoozes).Hint(hint.AlertList)
 		}
 		me.Snoozes = slices.Concat(others, []state.Snooze{s})
 		return tx.PutAppliance(me)
@@ -84,14 +84,8 @@ func (svc *Service) EndSnoozes(match func(control.Snooze) bool, dry bool) ([]con
 func (svc *Service) SnoozeNotices(snoozes []control.Snooze) []control.Condition {
 	var notices []control.Condition
 	for _, s := range snoozes {
-		end := "sudo btrmesh alert snooze off"
-		switch {
-		case s.Appliance != "":
-			end += shell.Command(" --appliance %s", s.Appliance)
-		case s.Share != "":
-			end += shell.Command(" --share %s", s.Share)
-		}
-		notices = append(notices, apiview.Condition("alert.snoozed", cmp.Or(s.Appliance, s.Share), control.Note, []string{end},
+		end := hint.AlertSnooze.For("off").With("--appliance", s.Appliance).With("--share", s.Share)
+		notices = append(notices, apiview.Condition("alert.snoozed", cmp.Or(s.Appliance, s.Share), control.Note, hint.List{end},
 			"%s are snoozed until %s.", s.Subject(), s.Until.In(svc.Zone()).Format("2006-01-02 15:04")))
 	}
 	return notices

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/facts/health"
@@ -29,7 +29,7 @@ func withStandingFailures(tasks []control.Task) []control.Task {
 			t.Hints = t.Failure.Hints
 		}
 		if t.State == control.StateAway {
-			t.Hints = slices.Concat([]string{"first plug in " + t.Target + ":" + t.TargetPool}, t.Hints)
+			t.Hints = slices.Concat(hint.List{hint.Say("first plug in %s:%s", t.Target, t.TargetPool)}, t.Hints)
 		}
 		t.State = t.Failure.State
 		t.Code = t.Failure.Code
@@ -48,7 +48,7 @@ func withTasks(list []control.Condition, tasks []control.Task, canWait map[btrfs
 	for _, t := range tasks {
 		if t.Enabled && t.BacklogProblem != "" && !strings.HasSuffix(t.BacklogProblem, ": "+t.Reason) {
 			list = append(list, apiview.Condition(codeBacklog, t.Name, control.Degraded,
-				[]string{shell.Command("btrmesh snapshot list %s", t.Name)}, "%s cannot send, and %s.", t.Name, t.BacklogProblem))
+				hint.List{hint.SnapshotList.For(t.Name)}, "%s cannot send, and %s.", t.Name, t.BacklogProblem))
 		}
 		own, ok := taskCondition(t)
 		if !ok {
@@ -107,7 +107,7 @@ func stops(c control.Condition, t control.Task) bool {
 func taskCondition(t control.Task) (control.Condition, bool) {
 	c := control.Condition{Code: codeTaskLate, Subject: t.Name, Level: control.Degraded, Hints: t.Hints}
 	if len(c.Hints) == 0 {
-		c.Hints = []string{shell.Command("btrmesh task history %s", t.Name)}
+		c.Hints = hint.List{hint.TaskHistory.For(t.Name)}
 	}
 	lateness := apiview.Lateness(t)
 	if t.MayBeAway() { // overdueDisks reports the disk as a whole

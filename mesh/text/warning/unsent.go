@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/facts/sharetree"
@@ -15,9 +15,9 @@ import (
 func (svc *Service) uniqueWorkNotes(tree *sharetree.Tree) (notes []control.Condition) {
 	for _, t := range tree.TasksOf(svc.Me) {
 		for _, snapshot := range t.UniqueWork {
-			hints := []string{
+			hints := hint.List{
 				svc.sourceAlarms(tree, t).restore(snapshot),
-				shell.Command("sudo btrmesh snapshot unpin %s %s  # once you have restored it", t.Name, snapshot),
+				hint.SnapshotUnpin.For(t.Name, snapshot).Remark("once you have restored it"),
 			}
 			note := apiview.Condition("snapshot.unsent_work", t.PoolName+":"+t.ShareName+" "+snapshot, control.Note, hints,
 				"snapshot %s of %s may have work that a failback or failover left out. It is kept until you unpin it.", snapshot, t.ShareName)
@@ -39,9 +39,9 @@ func (svc *Service) workLeftNotes(tree *sharetree.Tree) (notes []control.Conditi
 			continue
 		}
 		subject := svc.Peers.NameOf(standIn) + ":" + l.From.Address()
-		hints := []string{
-			shell.Command("sudo btrmesh notice dismiss %s %s  # to keep it there", code, subject),
-			svc.View.On(standIn, shell.Command("sudo btrmesh tidy %s  # deletes it; first copy the files that you need", l.From.Operand())),
+		hints := hint.List{
+			hint.NoticeDismiss.For(code, subject).Remark("to keep it there"),
+			svc.View.On(standIn, hint.Tidy.For(l.From.Operand()).Remark("deletes it; first copy the files that you need")),
 		}
 		note := apiview.Condition(code, subject, control.Note, hints,
 			"the read-only %s on %s may have files from an undone failover that the live share lacks.", l.From.Name, svc.Peers.NameOf(standIn))

@@ -1,7 +1,7 @@
 package warning
 
 import (
-	"btrmesh/internal/shell"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/text/apiview"
@@ -19,8 +19,8 @@ func (svc *Service) unverifiedCopies(shares []health.Protection) (list []control
 				continue
 			}
 			place := svc.View.Place(c.Copy)
-			follow := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address))
-			note := apiview.Condition(codeUnverified, svc.copySubject(c.Copy), control.Note, []string{follow},
+			follow := svc.View.On(c.ID.Holder, hint.ReplicaVerify.For(c.Address).Switch("--deep"))
+			note := apiview.Condition(codeUnverified, svc.copySubject(c.Copy), control.Note, hint.List{follow},
 				"the copy of %s in %s continues that of another tool, and is not verified yet. The verification starts by itself.",
 				p.Name, place)
 			note.Scope = noteScope(note.Code, p.Name, "copies that continue those of another tool are not verified yet")

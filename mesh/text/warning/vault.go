@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -48,8 +49,8 @@ func (svc *Service) vaultConditions() (list []control.Condition) {
 
 // BrokenVault reports a vault whose local files cannot be read.
 func BrokenVault(broken vaultpool.Broken) control.Condition {
-	addAgain := shell.Command("sudo btrmesh vault add %s LOCATION", broken.Name)
-	hints := step.Append([]string{addAgain}, step.ForgetVault(broken.Name))
+	addAgain := hint.VaultAdd.For(broken.Name).ForBlank("LOCATION")
+	hints := hint.List{addAgain}.Append(step.ForgetVault(broken.Name))
 	return apiview.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, hints,
 		"the local settings of vault %s cannot be read: %s.", broken.Name, shell.Plain(broken.Err.Error()))
 }
@@ -57,8 +58,8 @@ func BrokenVault(broken vaultpool.Broken) control.Condition {
 // VaultConditions reports the problems of one vault.
 func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Condition) {
 	pool := v.View()
-	add := func(code, hint, format string, args ...any) {
-		list = append(list, apiview.Condition(code, pool.Name, control.Degraded, []string{hint}, format, args...))
+	add := func(code string, fix hint.Hint, format string, args ...any) {
+		list = append(list, apiview.Condition(code, pool.Name, control.Degraded, hint.List{fix}, format, args...))
 	}
 	isExcused := pool.IsUnplugged() && !pool.IsSilent() && svc.mayBeAway(pool)
 	if pool.Problem != "" && !isExcused {
@@ -68,7 +69,7 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		list = append(list, apiview.Condition(CodeVaultSlow, pool.Name, control.Note, nil, "vault %s has not answered yet.", v.Name()))
 	}
 	if pool.IsOpen() && pool.Evidence.InMemory {
-		add(codeVaultInMemory, shell.Command("once its files are on a disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+		add(codeVaultInMemory, hint.VaultAdd.For(v.Name()).ForBlank("LOCATION").Intro("once its files are on a disk"),
 			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
 	}
 	list = append(list, svc.vaultOnSource(v)...)
@@ -77,13 +78,13 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		revoked := fail.VaultKeyRevoked(v.Name())
 		list = append(list, apiview.Condition(codeVaultUnconfirmed, pool.Name, control.Degraded, revoked.Hints, "%s", revoked.Msg))
 	case pool.Evidence.Unconfirmed && len(state.ChangingKeys) > 0:
-		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+		add(codeVaultUnconfirmed, hint.VaultConfirm.For(v.Name()),
 			"vault %s does not count as a copy until you enter its new recovery key; the old key may still open it.", v.Name())
 	case pool.Evidence.Unconfirmed:
-		add(codeVaultUnconfirmed, shell.Command("sudo btrmesh vault confirm %s", v.Name()),
+		add(codeVaultUnconfirmed, hint.VaultConfirm.For(v.Name()),
 			"vault %s does not count as a copy until you enter its recovery key; without the key, nobody can read it.", v.Name())
 	}
-	check := shell.Command("sudo btrmesh vault check %s", v.Name())
+	check := hint.VaultCheck.For(v.Name())
 	checkErr, pruneErr := svc.VaultJobs.Failures(v)
 	switch {
 	case !pool.IsOpen():
@@ -97,17 +98,17 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked at its new location.", v.Name())
 	}
 	if pool.IsOpen() && pruneErr != nil {
-		prune := shell.Command("sudo btrmesh vault prune %s", v.Name())
+		prune := hint.VaultPrune.For(v.Name())
 		list = append(list, apiview.Condition("vault.unpruned", pool.Name, control.Degraded, retryHints(pruneErr, prune),
 			"the space of deleted snapshots in vault %s cannot be reclaimed: %s.", v.Name(), reasonOf(pruneErr)))
 	}
 	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
-		add("vault.harmed", "when you have found the cause: "+check, "%s.", describeHarm(v.Name(), harm))
+		add("vault.harmed", check.Intro("when you have found the cause"), "%s.", describeHarm(v.Name(), harm))
 		harmed := &list[len(list)-1]
 		harmed.Scope.Incident = true
 		if isExcused {
-			harmed.Hints = slices.Insert(harmed.Hints, 0, "first plug in "+svc.Name()+":"+pool.Name)
-			harmed.Hints = step.Append(harmed.Hints, step.ForgetVault(v.Name()))
+			harmed.Hints = slices.Insert(harmed.Hints, 0, hint.Say("first plug in %s", v.Name()))
+			harmed.Hints = harmed.Hints.Append(step.ForgetVault(v.Name()))
 		}
 	}
 	return append(list, svc.bucketConditions(v)...)
@@ -121,9 +122,9 @@ func (svc *Service) vaultOnSource(v *vaultpool.Vault) []control.Condition {
 	if i < 0 || !pool.IsOpen() {
 		return nil
 	}
-	hints := []string{
-		"once its own disk is mounted there: " + syncHint,
-		shell.Command("once its files are on another disk: sudo btrmesh vault add %s LOCATION", v.Name()),
+	hints := hint.List{
+		hint.Sync.Intro("once its own disk is mounted there"),
+		hint.VaultAdd.For(v.Name()).ForBlank("LOCATION").Intro("once its files are on another disk"),
 	}
 	return []control.Condition{apiview.Condition(codeVaultOnSource, pool.Name, control.Degraded, hints,
 		"vault %s does not count as a copy of the shares in pool %s, because %s is in that pool too.",
@@ -158,7 +159,7 @@ func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
 		if c.Code != apiview.CodeVaultExposed && c.Code != apiview.CodeVaultLocks {
 			continue
 		}
-		c.Hints = append(c.Hints, shell.Command("sudo btrmesh notice dismiss %s %s  # to accept this", c.Code, c.Subject))
+		c.Hints = append(c.Hints, hint.NoticeDismiss.For(c.Code, c.Subject).Remark("to accept this"))
 		list[i] = dismissible(me, c)
 		if c.Code == apiview.CodeVaultExposed && isUnversioned {
 			list[i].Level = control.Note
@@ -168,8 +169,8 @@ func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
 }
 
 // retryHints returns the remedies for a failure, followed by the command that repeats the work.
-func retryHints(failure error, retry string) []string {
-	remedies := seq.Filter(problem.AsError(failure).Hints, func(hint string) bool { return hint != retry })
+func retryHints(failure error, retry hint.Hint) hint.List {
+	remedies := seq.Filter(problem.AsError(failure).Hints, func(h hint.Hint) bool { return !h.Equal(retry) })
 	return append(remedies, retry)
 }
 

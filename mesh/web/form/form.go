@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -62,10 +63,10 @@ func WithoutBookkeeping(values url.Values) url.Values {
 
 // Outcome is the result of an action.
 type Outcome struct {
-	Notice  string   // shown once; may be empty
-	Files   []string // sentences that name files, shown as they are
-	Details []string // may be sentences of the daemon
-	Hints   []string // what may follow
+	Notice  string    // shown once; may be empty
+	Files   []string  // sentences that name files, shown as they are
+	Details []string  // may be sentences of the daemon
+	Hints   hint.List // what may follow
 	// IsWarning means that the work is done, but Hints has a warning.
 	IsWarning bool
 	// Invitation is a line for another appliance. It contains a secret, so a job must not return one.

@@ -100,7 +100,7 @@ const Daily = 24 * 3600
 func (m *Member) HintsWith(text string) []string {
 	var hints []string
 	for _, warning := range m.Overview().Warnings {
-		hints = append(hints, warning.Hints...)
+		hints = append(hints, warning.Hints.Strings()...)
 	}
 	return slices.DeleteFunc(hints, func(hint string) bool { return !strings.Contains(hint, text) })
 }
@@ -128,7 +128,7 @@ func (m *Member) WantShare(share, state string, copies int64) {
 func (m *Member) WantFirstHint(want string) {
 	m.T.Helper()
 	time.Sleep(time.Second) // reports are reused for this long
-	if w := m.Overview().Warnings; len(w) == 0 || !strings.Contains(w[0].Hints[0], want) {
+	if w := m.Overview().Warnings; len(w) == 0 || !strings.Contains(w[0].Hints[0].String(), want) {
 		m.T.Errorf("the warnings are %+v, want the hint %q first", w, want)
 	}
 }

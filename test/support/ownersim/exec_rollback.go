@@ -29,7 +29,7 @@ func (s *sim) revert(n *node, r *reversion, do func() (control.ShareOperation, e
 }
 
 func isResumable(e *problem.Error) bool {
-	return slices.ContainsFunc(e.Hints, func(hint string) bool { return strings.HasSuffix(hint, " --resume") })
+	return slices.ContainsFunc(e.Hints.Strings(), func(hint string) bool { return strings.HasSuffix(hint, " --resume") })
 }
 
 // withoutPool returns the path of a share that may be named as POOL:SHARE.

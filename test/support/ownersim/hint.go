@@ -28,8 +28,8 @@ func (s *sim) pasteWarning() bool {
 	}
 	w := warnings[0]
 	s.note(n, "warning %s: %s", w.Code, w.Text)
-	c, done := s.paste(n, w.Hints[0])
-	continued := len(w.Hints) > 1 && strings.HasPrefix(w.Hints[1], "then")
+	c, done := s.paste(n, w.Hints[0].String())
+	continued := len(w.Hints) > 1 && strings.HasPrefix(w.Hints[1].String(), "then")
 	besideOriginal := strings.HasSuffix(c.verb, " restore") && !strings.Contains(w.Text, c.as)
 	if !done || c.readOnly() || c.verb == "replica verify" || continued || besideOriginal || !s.available() {
 		return true
@@ -37,7 +37,9 @@ func (s *sim) pasteWarning() bool {
 	s.Tally.add("checked: hint ends its warning")
 	s.await(func(statuses map[*node]control.Status) error {
 		st := statuses[n]
-		isSame := func(now control.Condition) bool { return now.Text == w.Text && slices.Equal(now.Hints, w.Hints) }
+		isSame := func(now control.Condition) bool {
+			return now.Text == w.Text && slices.Equal(now.Hints.Strings(), w.Hints.Strings())
+		}
 		isDenial := func(now control.Condition) bool { return now.Code == "task.not_granted" }
 		needsGrantFirst := c.verb == "task run" && !isDenial(w) && slices.ContainsFunc(statuses[c.on].Warnings, isDenial)
 		needsRepairFirst := c.verb == "task run" && slices.ContainsFunc(s.disks.shares(n), func(v volume) bool { return v.corrupt })
@@ -55,12 +57,12 @@ func (s *sim) pasteRefusal(r refusal) {
 		return
 	}
 	s.Tally.add("paste the hint of an error")
-	if hint := r.err.Hints[0]; strings.HasPrefix(hint, "--") {
-		option, err := split(hint)
+	if hint := r.err.Hints[0]; strings.HasPrefix(hint.String(), "--") {
+		option, err := split(hint.String())
 		s.must(err)
 		s.try(r.on, slices.Concat(r.words, option)...)
 	} else {
-		s.paste(r.on, hint)
+		s.paste(r.on, hint.String())
 	}
 }
 
@@ -132,7 +134,7 @@ func isBeyondSimulatedSalvage(err error) bool {
 func leadsOn(err error, hint string) bool {
 	e := problem.AsError(err)
 	misaddressed := e.Exit == problem.ExitNotFound || e.Code == problem.CodeAmbiguous
-	return !misaddressed && len(e.Hints) > 0 && e.Hints[0] != hint
+	return !misaddressed && len(e.Hints) > 0 && e.Hints[0].String() != hint
 }
 
 // split divides a line into words as a shell does. It rejects anything that a shell would expand.

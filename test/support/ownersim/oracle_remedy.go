@@ -64,7 +64,7 @@ func (s *sim) followRemedy() bool {
 	var offers []offer
 	for _, n := range s.running() {
 		for _, w := range filter(s.status(n).Warnings, func(w control.Condition) bool { return w.Level != control.Note }) {
-			for _, hint := range w.Hints {
+			for _, hint := range w.Hints.Strings() {
 				m := costlyHint.FindStringSubmatch(hint)
 				switch {
 				case m == nil:

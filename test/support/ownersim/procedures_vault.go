@@ -68,7 +68,7 @@ func (s *sim) confirmVault() bool {
 		s.fail("the status is wrong about the key of the vault: %s", describe(s.status(s.at)))
 	}
 	if warns {
-		s.paste(s.at, w.Hints[0])
+		s.paste(s.at, w.Hints[0].String())
 	}
 	return warns
 }

@@ -100,7 +100,7 @@ const maxAlarms = 12
 // acknowledgement returns the first hint of a status that acknowledges an alarm.
 func acknowledgement(st control.Status) (string, bool) {
 	for _, w := range st.Warnings {
-		for _, hint := range w.Hints {
+		for _, hint := range w.Hints.Strings() {
 			if strings.Contains(hint, " acknowledge ") {
 				return hint[max(0, strings.LastIndex(hint[:strings.Index(hint, "btrmesh")], "on nas-")):], true
 			}

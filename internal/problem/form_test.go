@@ -60,18 +60,18 @@ func namesIn(text string) []string {
 // renderLike finds the template of code that matches sentence and renders it with the extracted arguments.
 // Arguments that appear only in hints get sample values.
 func renderLike(code, sentence string) *Error {
-	for _, r := range table {
+	for _, r := range declarationOf(code).forms {
 		message, _, _ := strings.Cut(r.text, "\n")
 		var pattern strings.Builder
 		for _, part := range names.Split(message, -1) {
 			pattern.WriteString("(.+)" + regexp.QuoteMeta(part))
 		}
 		found := regexp.MustCompile("^" + strings.TrimPrefix(pattern.String(), "(.+)") + "$").FindStringSubmatch(sentence)
-		if r.code != code || found == nil {
+		if found == nil {
 			continue
 		}
 		args := map[string]string{
-			"cures": "sudo btrmesh task list", "enough": "3T", "every": "300",
+			"enough": "3T", "every": "300",
 			"task": "photos-nas-b", "target": "nas-b", "source": "nas-a", "inviter": "nas-a", "share": "photos", "free": "photos-2",
 		}
 		for i, name := range namesIn(message) {
@@ -87,13 +87,19 @@ func renderLike(code, sentence string) *Error {
 //
 //test:full
 func TestFail_CallsSupplyArguments(t *testing.T) {
-	source, err := os.ReadFile("code.go")
+	sources, err := filepath.Glob("code_*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	codes := map[string]string{}
-	for _, c := range regexp.MustCompile(`(Code\w+)\s*= "(\w+)"`).FindAllStringSubmatch(string(source), -1) {
-		codes[c[1]] = c[2]
+	for _, name := range sources {
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range regexp.MustCompile(`(Code\w+) = declare\("(\w+)"`).FindAllStringSubmatch(string(source), -1) {
+			codes[c[1]] = c[2]
+		}
 	}
 	calls := 0
 	for _, dir := range []string{"../../mesh", "../../cmd", "../../files", "../../internal"} {
@@ -148,13 +154,10 @@ func checkCall(t *testing.T, at, code string, args []ast.Expr) {
 		}
 	}
 	complete, used := false, map[string]bool{}
-	for _, r := range table {
-		if r.code != code && r.code != "" {
-			continue
-		}
+	for _, r := range slices.Concat(declarationOf(code).forms, fallbacks) {
 		sentence, _, _ := strings.Cut(r.text, "\n")
 		complete = complete || !slices.ContainsFunc(namesIn(sentence), func(name string) bool { return !given[name] })
-		for _, name := range namesIn(r.text) {
+		for _, name := range namesIn(r.text + strings.Join(r.hints.Strings(), "\n")) {
 			used[name] = true
 		}
 	}
