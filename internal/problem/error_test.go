@@ -67,7 +67,7 @@ func TestFail_SelectsTemplate(t *testing.T) {
 		if c.err.Exit != c.exit {
 			t.Errorf("%s exits with %d, want %d", c.err.Code, c.err.Exit, c.exit)
 		}
-		if again := problem.Explain(c.err.Code, c.err.Args).Text(); again != want {
+		if again := c.err.WithArgs(c.err.Args).Text(); again != want {
 			t.Errorf("%s read again is\n%swant\n%s", c.err.Code, again, want)
 		}
 	}
