@@ -15,17 +15,19 @@ func withWholeCommands(e *problem.Error, line []string) *problem.Error {
 	if end < 0 {
 		end = len(line)
 	}
-	for i, h := range e.Hints {
-		flag, ok := h.Repetition()
-		if !ok {
+	for _, retry := range e.Retries {
+		i := slices.IndexFunc(e.Hints, retry.Hint().Equal)
+		if i < 0 {
 			continue
 		}
-		words := append(withoutFlag(line[1:end], flag.Name, !flag.IsSwitch()), flag.Name)
-		if !flag.IsSwitch() {
-			words = append(words, flag.Value.Text)
+		words := append(withoutFlag(line[1:end], retry.Flag, retry.Value != ""), retry.Flag)
+		if retry.Value != "" {
+			words = append(words, retry.Value)
 		}
+		e.Hints[i] = retry.Hint()
 		e.Hints[i].Commands = hint.Line(append(words, line[end:]...)).Commands
 	}
+	e.Retries = nil
 	return e
 }
 

@@ -27,6 +27,8 @@ type Error struct {
 	Hints hint.List         `json:"hints,omitempty"`
 	Args  map[string]string `json:"args,omitempty"`
 
+	Retries []Retry `json:"retries,omitempty"`
+
 	added hint.List // the hints that the declaration of Code does not have
 }
 
@@ -114,7 +116,7 @@ func (e *Error) render(f form) bool {
 			return text
 		})
 		if hasAll {
-			e.Hints = append(e.Hints, h)
+			e.appendHint(h)
 		}
 	}
 	return true
@@ -163,8 +165,10 @@ func (e *Error) Fact(format string, args ...any) *Error {
 
 // Hint appends the hints that are not zero, and returns e.
 func (e *Error) Hint(hints ...hint.Hint) *Error {
-	e.Hints = append(e.Hints, hint.Given(hints...)...)
-	e.added = append(e.added, hint.Given(hints...)...)
+	for _, h := range hint.Given(hints...) {
+		e.appendHint(h)
+		e.added = append(e.added, h)
+	}
 	return e
 }
 

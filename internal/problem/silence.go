@@ -19,7 +19,7 @@ type Silence struct {
 	Reason    string    `json:"reason,omitempty"`  // "offline", "no answer within 2s"
 	AsOf      time.Time `json:"as_of,omitzero"`    // time of the cached data shown; zero if there is none
 	RetryAt   time.Time `json:"retry_at,omitzero"` // when the lock that blocks a vault expires; only in the plan of a recovery
-	Hint      hint.Hint `json:"hint,omitzero"`     // removes that lock earlier
+	Hint      hint.Hint `json:"hint,omitzero"`     // ends the gap
 
 	// Incomplete is set by the file routes if the place may have snapshots that would change the answer.
 	Incomplete bool `json:"incomplete,omitempty"`

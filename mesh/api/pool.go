@@ -42,7 +42,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 	a.Engine.Pools.Decide() // label and mode changes trigger no notification
 	for _, v := range a.Engine.Pools.Last() {
 		if v.State == pools.LeftOut {
-			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Path, Reason: v.Problem})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Path, Reason: v.Problem, Hint: hint.First(v.Hints...)})
 			continue
 		}
 		var replicas []receive.Replica

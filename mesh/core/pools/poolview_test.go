@@ -96,7 +96,7 @@ func TestDecide_ConfiguredPool(t *testing.T) {
   pool tank is not mounted: /mnt2/tank is a directory of the file system at /mnt2
   sudo mount UUID=aa… /mnt2/tank
   if that fails because a disk is missing: sudo mount -o degraded UUID=aa… /mnt2/tank
-  to use the file system at /mnt2, start the daemon with --pool tank=/mnt2`},
+  to use the file system at /mnt2, give that path for pool tank in the configuration`},
 		"the system knows how to mount it": {there: empty("/mnt2/tank", fs.ErrNotExist), fstab: "/mnt2/tank", want: `tank absent /mnt2/tank
   pool tank is not mounted: there is no directory /mnt2/tank
   sudo mkdir -p /mnt2/tank && sudo mount /mnt2/tank`},
@@ -137,7 +137,7 @@ func TestDecide_ConfiguredPool(t *testing.T) {
 // Without configured pools, every labelled mount is a pool.
 func TestDecide_Discovery(t *testing.T) {
 	const share = `left out /mnt2/photos
-  /mnt2/photos is not a pool because only part of the btrfs tank is mounted there, such as a share; to make it one: sudo mount -o subvolid=5 UUID=aa… DIRECTORY
+  /mnt2/photos is not a pool because only part of the btrfs tank is mounted there, such as a share
   mount the top level of the btrfs too: sudo mount -o subvolid=5 UUID=aa… DIRECTORY`
 	for name, c := range map[string]struct {
 		mounts []string
@@ -161,7 +161,7 @@ func TestDecide_Discovery(t *testing.T) {
   mount the original subvolume, such as the top level: sudo mount -o subvolid=5 UUID=aa… DIRECTORY
   to use the current mount as the pool: sudo btrmesh pool adopt tank`},
 		"no label": {mounts: []string{"aa - /x top"}, want: `left out /x
-  the btrfs at /x is not a pool because it has no label; to make it one: sudo btrfs filesystem label /x NAME
+  the btrfs at /x is not a pool because it has no label
   give the btrfs a label: sudo btrfs filesystem label /x NAME`},
 		"two of one label": {
 			mounts: []string{"aa data /a top", "bb data /b top"},
