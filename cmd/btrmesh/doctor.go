@@ -21,7 +21,10 @@ const defaultPings = 5
 func doctorCommand() command {
 	return leaf{
 		name: "doctor", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor,
-		flags: []cli.Flag{flagOnly.define("run only these comma-separated `CHECKS`")},
+		flags: []cli.Flag{
+			flagOnly.define("run and list only these comma-separated `CHECKS`"),
+			flagVerbose.define("also list the checks that pass", "v"),
+		},
 		help: commandDoc{
 			group:   groupEveryDay,
 			summary: "Diagnose problems and suggest fixes",
@@ -39,12 +42,16 @@ func runDoctor(s *session) error {
 		func(checks []control.Check) []string {
 			var lines []string
 			side := ""
+			listsAll := s.has(flagVerbose) || s.given(flagOnly)
 			for _, c := range checks {
+				results = append(results, c.Result)
+				if c.Result == control.CheckOK && !listsAll {
+					continue
+				}
 				if c.Appliance != side {
 					side = c.Appliance
 					lines = append(lines, "Checks run on "+side+":")
 				}
-				results = append(results, c.Result)
 				lines = append(lines, strings.TrimRight(fmt.Sprintf("%-5s %-12s %s", c.Result, c.Name, c.Text), " "))
 				lines = append(lines, each(c.Fixes.Strings(), func(fix string) string { return "        fix: " + fix })...)
 			}

@@ -49,13 +49,13 @@ func fileCommand() command {
 			},
 		},
 		leaf{
-			name: "find", args: []string{"[SHARE]", "WORD..."}, long: true, run: runFileFind, from: true,
+			name: "find", args: []string{"WORD..."}, long: true, run: runFileFind, from: true,
+			flags: []cli.Flag{flagIn.define("search only `PATH`: a share, a folder in it, or a directory with shares")},
 			help: commandDoc{
 				summary: "Search all shares and snapshots for a name",
 				details: "Each WORD is part of a name or a quoted shell pattern; order and case are ignored. One must match the file's name, " +
-					"and the others may match its folders. If the first of two arguments is a share or SHARE/DIR, only that is searched, " +
-					"for the second as a whole.",
-				examples: []string{"sudo btrmesh file find tax 2025", "sudo btrmesh file find photos beach"},
+					"and the others may match its folders or its share.",
+				examples: []string{"sudo btrmesh file find tax 2025", "sudo btrmesh file find beach --in photos"},
 			},
 		},
 		leaf{

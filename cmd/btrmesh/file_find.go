@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -24,36 +24,25 @@ const noMatches = "No matching files."
 
 var foundTitles = []string{"PATH", ">SIZE", "MODIFIED", "SNAPSHOT"}
 
-// runFileFind searches one share if the first of two arguments names it, or the first of more is an absolute path. Otherwise all
-// arguments are words.
+const flagIn textFlag = "in"
+
 func runFileFind(s *session) error {
-	args := s.args()
-	first, rest := args[0], strings.Join(args[1:], " ")
-	everywhere := fileapi.SearchFiles{Words: apiPath(strings.Join(args, " ")), Limit: fileapi.MaxFilePage}
-	mayNameShare := len(args) == 2 || (len(args) > 2 && path.IsAbs(first))
-	if !mayNameShare {
-		return s.findEverywhere(everywhere, nil)
-	}
-	err := s.findInShare(fileapi.FindFiles{Path: apiPath(first), Cwd: workingDir(), Pattern: apiPath(rest), Words: len(args) > 2})
-	failure, isExplained := errors.AsType[*problem.Error](err)
-	if !isExplained {
+	if err := s.rejectEmpty(flagIn); err != nil {
 		return err
 	}
-	isWord := !strings.ContainsAny(first, "/@:") && first != "." && first != ".."
-	switch {
-	case failure.Code == problem.CodeShareNotFound && path.IsAbs(first):
-		everywhere.Words = apiPath(rest)
-		everywhere.Below = apiPath(first)
-		return s.findEverywhere(everywhere, nil)
-	case isWord && !s.json && isAboutUnknownPath(failure):
-		return s.findEverywhere(everywhere, err) // the first word may be a misspelt share
+	if i := slices.IndexFunc(s.args(), path.IsAbs); i >= 0 {
+		return problem.Usage("%s is a path, not part of a name.", s.arg(i)).Hint(hint.FileFind.ForBlank("WORD").With("--in", s.arg(i)))
 	}
-	return err
-}
-
-// isAboutUnknownPath reports whether the first argument of file find was found to be neither a share nor a directory.
-func isAboutUnknownPath(e *problem.Error) bool {
-	return slices.Contains([]string{problem.CodeShareNotFound, problem.CodeFileNotFound, problem.CodePeerUnreachable}, e.Code)
+	words := apiPath(strings.Join(s.args(), " "))
+	in := apiPath(s.text(flagIn))
+	if in != "" {
+		err := s.findInShare(fileapi.FindFiles{Path: in, Cwd: workingDir(), Pattern: words, Words: true})
+		mayHaveShares := path.IsAbs(in) && err != nil && problem.AsError(err).Code == problem.CodeShareNotFound
+		if !mayHaveShares {
+			return err
+		}
+	}
+	return s.findEverywhere(fileapi.SearchFiles{Words: words, Below: in, Limit: fileapi.MaxFilePage})
 }
 
 func (s *session) findInShare(req fileapi.FindFiles) error {
@@ -68,23 +57,22 @@ func (s *session) findInShare(req fileapi.FindFiles) error {
 	t := newTable(foundTitles, a.Value.Entries, func(e fileapi.FileEntry) row { return s.entryRow(path.Join(a.Value.Share, e.Path), e) })
 	var notes []string
 	if other := a.Value.Namesake; other != "" {
-		notes = append(notes, hint.FileFind.For(other, req.Pattern).Intro("To search another share of the same name").String())
-	} else if len(t.rows) == 0 && s.out.terminal && !s.readsBackup() && !strings.Contains(req.Path, "/") {
-		notes = append(notes, hint.FileFind.For(req.Path+" "+req.Pattern).Intro("To search all shares for both words").String())
+		notes = append(notes, hint.FileFind.For(req.Pattern).With("--in", other).Intro("To search another share of the same name").String())
 	}
 	return s.listFiles(a.Head, a.Raw, t, noMatches, notes...)
 }
 
-// findEverywhere prints the matches in all shares as they arrive. If there are none, it returns ifNone, unless that is nil.
-func (s *session) findEverywhere(req fileapi.SearchFiles, ifNone error) error {
+// findEverywhere prints the matches in all shares as they arrive.
+func (s *session) findEverywhere(req fileapi.SearchFiles) error {
 	fromDisk := func(ctx context.Context, disk *browse.Backup, req fileapi.SearchFiles, send func(fileapi.FoundFiles) error) error {
 		return disk.Browser(time.Now()).Search(ctx, req, send)
 	}
 	printed := map[string]bool{}
 	var found foundInShares
 	err := followOrRead(s, control.RouteFileSearch, fromDisk, req, func(a control.Answer[fileapi.FoundFiles]) error {
-		if err := found.add(s, a); err != nil || s.json {
-			return err
+		found.add(s, a)
+		if s.json {
+			return nil
 		}
 		header := len(printed) == 0 && !s.has(flagNoHeader)
 		t := &table{titles: foundTitles}
@@ -105,8 +93,6 @@ func (s *session) findEverywhere(req fileapi.SearchFiles, ifNone error) error {
 	switch {
 	case err != nil:
 		return err
-	case len(printed) == 0 && ifNone != nil:
-		return explainNoMatch(ifNone, found.last.Head)
 	case len(printed) == 0 && !s.json:
 		if err := s.list(found.last.Head, nil, &table{titles: foundTitles}, noMatches); err != nil {
 			return err
@@ -118,15 +104,6 @@ func (s *session) findEverywhere(req fileapi.SearchFiles, ifNone error) error {
 		}
 	}
 	return found.finish(s, "add a word to narrow the search")
-}
-
-// explainNoMatch adds the result of the search in all shares to the error about a first word that names none.
-func explainNoMatch(notAShare error, searched control.Head) error {
-	e := problem.AsError(notAShare).Fact("all shares were searched for both words instead, and no file matches")
-	for _, gap := range searched.Silent {
-		e = e.Fact("%s", say.Silence(gap, searched.Time))
-	}
-	return e
 }
 
 // matchRow also says on a terminal what has become of a missing path.
@@ -160,7 +137,8 @@ func (s *session) listRecentDeletions() error {
 	var found foundInShares
 	req := fileapi.ListDeletions{Limit: fileapi.MaxFilePage}
 	err := followOrRead(s, control.RouteFileDeletions, fromDisk, req, func(a control.Answer[fileapi.FoundFiles]) error {
-		return found.add(s, a)
+		found.add(s, a)
+		return nil
 	})
 	if err != nil {
 		return err
@@ -205,23 +183,42 @@ type foundInShares struct {
 	last    control.Answer[fileapi.FoundFiles]
 }
 
-// add also prints the answer with --json.
-func (f *foundInShares) add(s *session, a control.Answer[fileapi.FoundFiles]) error {
+func (f *foundInShares) add(s *session, a control.Answer[fileapi.FoundFiles]) {
 	s.now = a.Time
 	f.last = a
 	if !a.Value.Partial {
 		f.answers = append(f.answers, a.Value)
 	}
-	if s.json {
-		return s.raw(a.Raw)
+}
+
+// printJSON prints the answers that have entries or a problem, or else an empty one. Each names all places that were not searched.
+func (f *foundInShares) printJSON(s *session) error {
+	answers := seq.Filter(f.answers, func(a fileapi.FoundFiles) bool { return len(a.Entries) > 0 || a.Problem != "" })
+	if len(answers) == 0 {
+		answers = []fileapi.FoundFiles{{Entries: []fileapi.FileEntry{}}}
+	}
+	for i, answer := range answers {
+		answer.Pending = len(answers) - 1 - i
+		line, err := control.Encode(f.last.Head, answer)
+		if err != nil {
+			return err
+		}
+		if err := s.print(string(line)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// finish reports what the answers lack. advice is for a share whose answer was cut short.
+// finish prints the answers with --json, and reports what they lack. advice is for a share whose answer was cut short.
 func (f *foundInShares) finish(s *session, advice string) error {
 	if len(f.answers) == 0 || f.last.Value.Pending > 0 {
 		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon stopped before every share was searched.")
+	}
+	if s.json {
+		if err := f.printJSON(s); err != nil {
+			return err
+		}
 	}
 	var notes, failed []string
 	for _, answer := range f.answers {

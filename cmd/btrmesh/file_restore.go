@@ -120,10 +120,8 @@ func (s *session) fileRestoreLines(r fileapi.FileRestore) []string {
 	if r.ResumedBytes > 0 {
 		figures = append(figures, s.Units.Size(r.ResumedBytes)+" kept from an interrupted restore")
 	}
-	if r.ClonedBytes > 0 && s.out.terminal {
+	if r.ClonedBytes > 0 {
 		figures = append(figures, s.Units.Size(r.ClonedBytes)+" without using new space")
-	} else if r.ClonedBytes > 0 {
-		figures = append(figures, s.Units.Size(r.ClonedBytes)+" reflinked")
 	}
 	lines := []string{"✓ Restored " + what + ": " + strings.Join(figures, ", ") + "."}
 	return slices.Concat(lines, earlierNote(r), restoreNotes(r))
@@ -158,8 +156,7 @@ func (s *session) missingLines(r fileapi.FileRestore) []string {
 	case !r.Done:
 		lines = []string{fmt.Sprintf("Would restore %s in %s (nothing changed):", quantity.Count(r.MissingPaths, "missing path"), r.To)}
 	}
-	mayBeParsed := !s.out.terminal && r.SinceAt.IsZero()
-	if mayBeParsed || len(r.Deletions) == 0 {
+	if len(r.Deletions) == 0 {
 		return slices.Concat(lines, pathLines("  ", r.Missing, r.MissingPaths), movedLines(r), restoreNotes(r))
 	}
 	return slices.Concat(lines, s.deletionLines(r), movedLines(r), restoreNotes(r))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -191,10 +192,15 @@ func runPolicyList(s *session) error {
 		hint.PolicyAdd.For("everything").Switch("--all").With("--copies", "1").With("--every", "5m").Intro("No policies. Add one").String(),
 		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "~STATE"}, func(p control.Policy) row {
 			return row{false, []cell{
-				textCell(p.Name), textCell(say.Selection(p)), textCell(s.Targets(p)),
+				textCell(p.Name), textCell(say.Selection(p)), s.policyTargetsCell(p),
 				s.scheduleCell(p.TaskSettings), textCell(s.policyState(p)),
 			}}
 		})
+}
+
+// policyTargetsCell has the addresses of a policy's places in TSV, or "any N".
+func (s *session) policyTargetsCell(p control.Policy) cell {
+	return cell{text: s.Targets(p), raw: cmp.Or(strings.Join(p.To, ", "), fmt.Sprintf("any %d", p.Copies))}
 }
 
 func runPolicyShow(s *session) error {
@@ -209,7 +215,7 @@ func runPolicyShow(s *session) error {
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}
-		facts = slices.Concat(facts, s.Exceptions(p), s.Holders(p), say.Shortages(p.Selected), say.Skipped(p))
+		facts = slices.Concat(facts, s.Exceptions(p), say.Holders(p), say.Shortages(p.Selected), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
 		first := fmt.Sprintf("%s   %s → %s   %s   %s",
 			p.Name, say.Selection(p), s.Targets(p), say.Schedule(p.TaskSettings), s.policyState(p))

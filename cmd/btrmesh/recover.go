@@ -2,13 +2,13 @@ package main
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -80,8 +80,6 @@ func (s *session) showRecoveryPlan(req control.Recover) (control.Answer[control.
 		return a, err
 	case s.json:
 		return a, s.raw(a.Raw)
-	case s.out.terminal:
-		return a, s.block(s.RecoveryTable(a.Value)...)
 	default:
 		return a, s.block(s.Recovery(a.Value)...)
 	}
@@ -124,7 +122,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	if len(a.Value.Shares) == 0 {
 		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)
 	}
-	return s.block(withNext(s.recoveryResult(a.Value, done), done.Next.Strings())...)
+	return s.block(withNext(recoveryResult(a.Value, done), done.Next.Strings())...)
 }
 
 // withNext adds the commands that may follow to the lines of a result.
@@ -133,16 +131,13 @@ func withNext(lines, next []string) []string {
 }
 
 // recoveryResult describes a recovery whose plan has just been printed.
-func (s *session) recoveryResult(plan control.RecoveryPlan, done control.Operation) []string {
+func recoveryResult(plan control.RecoveryPlan, done control.Operation) []string {
 	recovered := sharecount.Group(plan.Shares, sharecount.OfRecovered)
-	result := "✓ Recovered " + s.countShares(len(recovered), len(plan.Shares)) + "."
+	result := "✓ Recovered " + quantity.Count(int64(len(recovered)), "share") + "."
 	if !done.ReplicationWaits {
 		result += " Replication resumes now."
 	}
-	if !s.out.terminal {
-		return s.withWarnings(result, slices.Concat(warningsOf(done), say.NewerSnapshots(plan)))
-	}
-	return s.withWarnings(result, seq.Filter(warningsOf(done), func(warning string) bool { return !slices.Contains(plan.Warnings, warning) }))
+	return withWarnings(result, seq.Filter(warningsOf(done), func(warning string) bool { return !slices.Contains(plan.Warnings, warning) }))
 }
 
 // warningsOf returns the warnings of an operation. Only a restore or recovery has a list of them.
@@ -157,11 +152,8 @@ func warningsOf(done control.Operation) []string {
 	}
 }
 
-// withWarnings returns a result with a line for each warning. Scripts get a single line.
-func (s *session) withWarnings(result string, warnings []string) []string {
-	if !s.out.terminal {
-		return []string{result + say.Prefixed(" Warning: ", strings.Join(warnings, "; "))}
-	}
+// withWarnings returns a result with a line for each warning.
+func withWarnings(result string, warnings []string) []string {
 	return append([]string{result}, restoreWarningLines(warnings)...)
 }
 
@@ -201,13 +193,7 @@ func (s *session) recoveryTestLines(test control.RecoveryTest) (lines []string) 
 			each(place.Failures, func(text string) string { return "  failed: " + text }),
 			restoreWarningLines(place.Warnings))
 	}
-	if s.out.terminal {
-		return append(lines, each(warningsOf(test.Operation), func(text string) string { return "Warning: " + text })...)
-	}
-	if test.Warning != "" {
-		lines = append(lines, "Warning: "+test.Warning+".")
-	}
-	return lines
+	return append(lines, each(warningsOf(test.Operation), func(text string) string { return "Warning: " + text })...)
 }
 
 // unsearched returns the error for a plan that does not cover every place, or nil.

@@ -232,13 +232,10 @@ func (s *session) protectPath(snapshot string) error {
 		return nil
 	}
 	a, err := call(s, control.RouteSnapshotPin, control.PinSnapshot{Share: s.arg(0), Snapshot: snapshot, ForPath: true, PinTerms: terms})
-	switch {
-	case err != nil:
+	if err != nil {
 		return s.note("warning: retention may delete this snapshot while you read it: " + problem.AsError(err).Msg)
-	case s.err.terminal:
-		return s.note("Snapshot " + snapshot + " is kept until at least " + s.Moment(a.Value.Pin.Until) + ".")
 	}
-	return nil
+	return s.note("Snapshot " + snapshot + " is kept until at least " + s.Moment(a.Value.Pin.Until) + ".")
 }
 
 func runReplicaRestore(s *session) error {

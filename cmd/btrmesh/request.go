@@ -30,7 +30,7 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 	}
 	var text []string
 	p, restore := planOf(s, a)
-	if protected, ok := any(a.Value).(control.Protected); ok && p != nil && s.Owner != "" { // the daemon words its plan for scripts
+	if protected, ok := any(a.Value).(control.Protected); ok && p != nil { // in the units and the zone of the command
 		p.Facts = s.Protected(protected)
 	}
 	if p != nil {
@@ -82,7 +82,7 @@ func planOf[T any](s *session, a control.Answer[T]) (*control.Plan, *control.Res
 	if !a.DryRun || json.Unmarshal(a.Raw, &answer) != nil {
 		return nil, nil
 	}
-	if plan := answer.Item.Plan; plan != nil && s.Owner != "" {
+	if plan := answer.Item.Plan; plan != nil {
 		plan.Facts = say.OnlyChanges(plan.Facts, answer.Item.History)
 	}
 	return answer.Item.Plan, answer.Item.Restore

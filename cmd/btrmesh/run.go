@@ -190,5 +190,5 @@ func runTaskRestore(s *session) error {
 	}
 	from := cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot")
 	result := "✓ restored " + req.As + " as a writable share from " + from + " of " + done.Subject + ". Replication is not affected."
-	return s.block(withNext(s.withWarnings(result, warningsOf(done)), done.Next.Strings())...)
+	return s.block(withNext(withWarnings(result, warningsOf(done)), done.Next.Strings())...)
 }

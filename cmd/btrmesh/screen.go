@@ -105,20 +105,11 @@ func durationCell(seconds *float64) cell {
 	return number(seconds, -1, func(seconds float64) string { return say.Lasting(&seconds) })
 }
 
-// intervalCell returns a cell for a task's interval.
-func intervalCell(seconds int64) cell {
-	if seconds == 0 {
-		return textCell("")
-	}
-	n := intCell(seconds)
-	n.text += "s"
-	return n
-}
-
-// scheduleCell shows the calendar schedule of a task on a terminal, and otherwise its interval.
+// scheduleCell shows the schedule of a task. TSV has its interval in seconds.
 func (s *session) scheduleCell(settings control.TaskSettings) cell {
-	c := intervalCell(settings.EverySeconds)
-	if s.out.terminal && settings.EverySeconds > 0 { // the piped tables of status keep their seconds
+	c := textCell("")
+	if settings.EverySeconds > 0 {
+		c = intCell(settings.EverySeconds)
 		c.text = input.SecondsText(settings.EverySeconds)
 	}
 	c.text = cmp.Or(say.Prefixed("at ", say.DailyTime(settings)), settings.Schedule, c.text)

@@ -41,7 +41,7 @@ type session struct {
 	dry       control.Dry
 	say.Style
 
-	names  glossary.Glossary // zero unless the output is a terminal
+	names  glossary.Glossary // zero with --json
 	now    time.Time         // time of the last response; ages are relative to it
 	backup *browse.Backup    // the place of --from, once it is open
 	warned []string          // see warnOnce

@@ -28,6 +28,7 @@ func snapshotCommand() command {
 		commandDoc{group: groupEveryDay, summary: "List, create, pin, compare and delete snapshots"},
 		leaf{
 			name: "list", args: share, slow: true, run: runSnapshotList,
+			flags: []cli.Flag{flagVerbose.define("print a row for each place, with every reason to keep the snapshot", "v")},
 			help: commandDoc{
 				summary: "Show where each snapshot is, why it is kept and what changed",
 				details: "SHARE is a share or task on the source, or a replica on the target. FILES counts added (+), " +
@@ -103,11 +104,18 @@ func runSnapshotList(s *session) error {
 		if c := snap.Changes; c != nil {
 			files, written = textCell(fmt.Sprintf("+%d ~%d -%d", c.Added, c.Modified, c.Deleted)), s.bytes(&c.Bytes)
 		}
-		for _, held := range snap.Copies {
+		add := func(copies []control.SnapshotCopy, keptBy string) {
+			places := each(copies, func(c control.SnapshotCopy) string { return c.Appliance + ":" + c.Pool })
 			rows = append(rows, row{false, []cell{
-				textCell(snap.Name), s.at(snap.TakenAt), files, written,
-				s.placeCell(held.Appliance + ":" + held.Pool), textCell(s.KeptBy(held)),
+				textCell(snap.Name), s.at(snap.TakenAt), files, written, s.placeCell(places...), textCell(keptBy),
 			}})
+		}
+		if !s.has(flagVerbose) {
+			add(snap.Copies, s.KeptAnywhere(snap.Copies))
+			continue
+		}
+		for held := range slices.Chunk(snap.Copies, 1) {
+			add(held, s.KeptBy(held[0]))
 		}
 	}
 	titles := []string{"SNAPSHOT", "TAKEN", "FILES", ">WRITTEN", "WHERE", "KEPT BY"}

@@ -31,7 +31,7 @@ func statusCommand() leaf {
 		help: commandDoc{
 			group:   groupEveryDay,
 			summary: "Show whether your shares are safe, or the copies of one share",
-			details: "On a terminal it prints the verdict, one line per place and one entry per problem. With --verbose, or in a pipe, " +
+			details: "It prints the verdict, one line per place and one entry per problem. With --verbose, " +
 				"it prints tables of all shares, tasks and replicas. If a share is named like an appliance, write POOL:SHARE.",
 			examples: []string{"btrmesh status", "btrmesh status photos", "btrmesh status --check"},
 		},
@@ -83,7 +83,7 @@ func (s *session) status() error {
 	case len(a.Value.Shares) > 0 && !s.has(flagVerbose):
 		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time) })
 		err = cmp.Or(s.print(s.named(s.shareSummary(a.Value))), s.note(gaps...))
-	case s.out.terminal && !s.has(flagVerbose):
+	case !s.has(flagVerbose):
 		err = s.print(s.named(s.summary(a.Value)))
 	default:
 		err = s.print(s.named(s.overview(a.Value, a.Silent)))
@@ -116,7 +116,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 	sent := each(st.Send, func(t control.Task) string { return string(t.State) })
 	elsewhere := each(st.MeshTasks, func(t control.MeshTask) string { return string(t.State) })
 	if len(st.Protection) > 0 {
-		section("SHARES  "+s.countShares(len(sharecount.Assessed(st.Protection)), len(st.Protection)), s.protectionTable(st), "")
+		section("SHARES  "+quantity.Count(int64(len(sharecount.Assessed(st.Protection))), "share"), s.protectionTable(st), "")
 	}
 	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
 		newTable([]string{"NAME", "STATE", "ADDRESS", "RTT", "VERSION", "LAST SEEN", "PATH"}, st.Appliances,
@@ -228,12 +228,4 @@ func (s *session) protectionTable(st control.Status) *table {
 				s.namedCell(say.Copies(p, s.now)),
 			}}
 		})
-}
-
-// countShares formats the number of shares for an owner, and that of their subvolumes for a script.
-func (s *session) countShares(shares, subvolumes int) string {
-	if s.Owner == "" {
-		return quantity.Count(int64(subvolumes), "share")
-	}
-	return quantity.Count(int64(shares), "share")
 }

@@ -28,7 +28,7 @@ func (s *session) summary(st control.Status) string {
 	head := s.verdictLines(st)
 	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
 	tail := slices.Concat(s.progressLines(st), s.diskLines(st), s.vaultLines(st), s.reachLines(st), s.omissionLines(st),
-		s.lastTestLines(st), causeLines(st), []string{"", footer})
+		causeLines(st), []string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
 		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
@@ -128,10 +128,10 @@ func (s *session) verdictLines(st control.Status) []string {
 	return []string{quantity.Count(int64(len(st.Warnings)), "warning")}
 }
 
-// headline colours the first line of the verdict. On a terminal, it adds the caveat.
+// headline colours the first line of the verdict. It adds the caveat.
 func (s *session) headline(st control.Status, lines []string) string {
 	first, level := lines[0], st.Verdict.Level
-	if caveat := say.Caveat(st); caveat != "" && s.out.terminal {
+	if caveat := say.Caveat(st); caveat != "" {
 		first += caveat
 		level = control.Degraded
 	}

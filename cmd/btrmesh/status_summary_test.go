@@ -65,7 +65,7 @@ func TestShareSummary_OffersProtectionOnlyForAShareThatHasNotMoved(t *testing.T)
 	}
 }
 
-func TestSummary_UsesTheOwnersWordsOnlyOnATerminal(t *testing.T) {
+func TestSummary_HasTheSameWordsInAPipe(t *testing.T) {
 	st := control.Status{
 		Node:    control.Node{Appliance: "nas-a"},
 		Verdict: control.Verdict{Text: "both replicated shares are safe", Headline: "the replicated share is safe"},
@@ -82,11 +82,17 @@ func TestSummary_UsesTheOwnersWordsOnlyOnATerminal(t *testing.T) {
 	}
 	piped := new(session)
 	piped.answeredBy(control.Head{Appliance: "nas-a"})
-	text := piped.overview(st, nil)
-	for _, want := range []string{st.Verdict.Text, "SHARES  2 shares", "nas-a:vault/cloud"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("piped output lacks %q:\n%s", want, text)
-		}
+	if got, want := piped.summary(st), terminal.summary(st); got != want {
+		t.Errorf("a pipe gets:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestSummary_LeavesPassedRecoveryTestsToTheTables(t *testing.T) {
+	st := healthyMesh(2, 1, 3)
+	st.RecoveryTests = []control.LastRecoveryTest{{Appliance: "nas-1", Pool: "pool0"}}
+	s := new(session)
+	if text := s.summary(st); strings.Contains(text, "Recovery test") || !strings.Contains(s.overview(st, nil), "Recovery test") {
+		t.Errorf("the summary is:\n%s", text)
 	}
 }
 

@@ -150,9 +150,6 @@ func (s *session) editedLines(c control.TaskChange) []string {
 	}
 	parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text })
 	lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
-	if pruning := c.History.Pruning(); pruning != nil && s.Owner == "" {
-		lines = append(lines, "  "+say.Pruning(*pruning))
-	}
 	if say.ConcernsHistory(c.History) {
 		lines = append(lines, factLines(s.EditedHistory(c.History))...)
 	}

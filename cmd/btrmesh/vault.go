@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -175,7 +176,7 @@ func runVaultAdd(s *session) (err error) {
 
 func (s *session) addedVaultLines(c control.VaultChange) []string {
 	v := c.Vault
-	headline := "✓ Opened vault " + v.Name + ", which has " + s.countShares(len(v.Shares)-len(v.Parts), len(v.Shares)) + "."
+	headline := "✓ Opened vault " + v.Name + ", which has " + quantity.Count(int64(len(v.Shares)-len(v.Parts)), "share") + "."
 	switch {
 	case c.Created:
 		headline = "✓ Created vault " + v.Name + "."

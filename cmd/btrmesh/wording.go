@@ -11,15 +11,15 @@ import (
 	"btrmesh/mesh/text/glossary"
 )
 
-// answeredBy notes the appliance that has answered. A terminal then gets the words of its owner.
+// answeredBy notes the appliance that has answered, whose vaults then go by their names.
 func (s *session) answeredBy(h control.Head) {
-	if s.out.terminal && !s.json && h.Appliance != "" {
-		s.Owner = h.Appliance
+	if !s.json && h.Appliance != "" {
+		s.Self = h.Appliance
 		s.names.Self = h.Appliance
 	}
 }
 
-// named returns the daemon's sentences with the owner's names for vaults, if the output is a terminal.
+// named returns the daemon's sentences with the owner's names for vaults.
 func (s *session) named(text string) string { return s.names.ForTerminal(text) }
 
 // learnNames lets named recognise the appliances and shares of a status.
@@ -32,8 +32,8 @@ func (s *session) learnNames(st control.Status) {
 	s.names.Shares = func() []string { return shares }
 }
 
-// places returns the owner's names for the addresses of places, if the output is a terminal.
-func (s *session) places(addresses ...string) []string { return glossary.Addresses(s.Owner, addresses) }
+// places returns the owner's names for the addresses of places.
+func (s *session) places(addresses ...string) []string { return glossary.Addresses(s.Self, addresses) }
 
 // placeCell returns a cell for the addresses of places.
 func (s *session) placeCell(addresses ...string) cell {
@@ -51,21 +51,18 @@ func (s *session) namedCell(text string) cell {
 
 // namedError applies named to the sentences of an error.
 func (s *session) namedError(err error) error {
-	if e, isExplained := errors.AsType[*problem.Error](err); isExplained && s.Owner != "" && s.err.terminal {
+	if e, isExplained := errors.AsType[*problem.Error](err); isExplained {
 		e.Msg = s.named(e.Msg)
 		e.Facts = each(e.Facts, s.named)
 	}
 	return err
 }
 
-// namedFacts gives the facts of the daemon's plans the labels that say.Style uses for an owner.
+// namedFacts gives vaults their names in the labels of a plan's facts.
 func (s *session) namedFacts(facts []control.Fact) []control.Fact {
 	facts = slices.Clone(facts)
 	for i, f := range facts {
-		if s.Owner != "" && f.Name == "holders" {
-			facts[i].Name = "trusted"
-		}
-		facts[i].Name = glossary.Address(s.Owner, facts[i].Name)
+		facts[i].Name = glossary.Address(s.Self, f.Name)
 	}
 	return facts
 }

@@ -80,7 +80,7 @@ func (b *Browser) Find(ctx context.Context, req fileapi.FindFiles) (fileapi.File
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (fileapi.FileList, error) {
 		if err := h.checkExists(ctx); err != nil {
 			return fileapi.FileList{}, h.suggestNamesake(ctx, err, "", func(subject string) hint.Hint {
-				return hint.FileFind.For(subject, req.Pattern)
+				return hint.FileFind.For(req.Pattern).With("--in", subject)
 			})
 		}
 		q := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true, After: shell.UnescapePath(req.After)}, Limit: limit + 1}

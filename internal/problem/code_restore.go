@@ -8,7 +8,7 @@ import (
 var (
 	CodeFileNotFound = declare("file_not_found", ExitNotFound, "the searched snapshots do not have the path",
 		says("{path} is not in snapshot {snapshot}.", hint.FileVersions.For("{path}")),
-		says("{path} is in none of the snapshots that were searched.", hint.FileFind.For("{share}", "{name}")))
+		says("{path} is in none of the snapshots that were searched.", hint.FileFind.For("{name}").With("--in", "{share}")))
 
 	CodeSearchIncomplete = declare("search_incomplete", ExitFailure,
 		"a list of files may lack entries from a place that was not searched",

@@ -52,6 +52,6 @@ func (a *API) ReportSummary(ctx context.Context) (alert.Summary, error) {
 	for i, c := range st.Causes {
 		st.Causes[i].Text = names.ForTerminal(c.Text)
 	}
-	headline, lines := say.Style{Zone: a.Zone(), Owner: a.Name()}.Report(st, a.Now())
+	headline, lines := say.Style{Zone: a.Zone(), Self: a.Name()}.Report(st, a.Now())
 	return alert.Summary{Headline: headline, Lines: lines}, nil
 }

@@ -18,18 +18,17 @@ const day = 24 * time.Hour
 // locale formats sizes in rounded decimal units, and times in the appliance's zone relative to Now.
 type locale struct {
 	say.Style
-	Now  time.Time
-	Self string // the name of this appliance
+	Now time.Time
 
 	names glossary.Glossary
 }
 
 func (s *Server) style() say.Style {
-	return say.Style{Zone: s.Zone(), Units: quantity.SI, Owner: s.API.Name()}
+	return say.Style{Zone: s.Zone(), Units: quantity.SI, Self: s.API.Name()}
 }
 
 func (s *Server) locale() locale {
-	return locale{Style: s.style(), Now: s.API.Now(), Self: s.API.Name(), names: s.API.Glossary()}
+	return locale{Style: s.style(), Now: s.API.Now(), names: s.API.Glossary()}
 }
 
 // Amount formats a size, such as "840 kB", "1.5 TB" or "22 GB".

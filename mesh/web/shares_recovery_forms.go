@@ -61,7 +61,7 @@ func (s *Server) replacementEffects(would control.Replacement) []string {
 	successor := cmp.Or(would.Successor, "the appliance that uses the invitation")
 	effects := []string{"This will remove " + would.Appliance + " from the mesh. It cannot be undone."}
 	if len(would.Shares) > 0 {
-		effects = append(effects, "The copies of its "+s.style().CountShares(would.Shares)+" then belong to "+successor+", which can read them.")
+		effects = append(effects, "The copies of its "+say.CountShares(would.Shares)+" then belong to "+successor+", which can read them.")
 	}
 	if len(would.Tasks) > 0 {
 		effects = append(effects, "The copies that it received then go to "+successor+", with the same settings.")

@@ -52,12 +52,12 @@ func TestDaemon_StartsBeforeNetwork(t *testing.T) {
 	b.Namespace = l.Namespace(b.Name)
 	a.Start()
 	b.Start()
-	if status := b.Must("status"); !strings.Contains(status, "this machine has no address 10.77.0.2") {
+	if status := b.Must("status", "--verbose"); !strings.Contains(status, "this machine has no address 10.77.0.2") {
 		t.Errorf("status does not report the missing address:\n%s", status)
 	}
 	b.Wire = l.Plug(b.Name, 1, b.Addr)
 	lab.Pair(b, a)
-	if status := b.Must("status"); strings.Contains(status, "no address") {
+	if status := b.Must("status", "--verbose"); strings.Contains(status, "no address") {
 		t.Errorf("status still reports a missing address:\n%s", status)
 	}
 }

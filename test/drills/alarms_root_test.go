@@ -91,7 +91,7 @@ func (d *drill) awaitAccusation(shares ...string) cause {
 func (d *drill) awaitNeutralAlarm(share string) cause {
 	warning := d.awaitWarning([]string{share}, func(alarm) bool { return true })
 	for _, a := range d.running() {
-		if r := a.run("status"); strings.Contains(r.output(), accusation) {
+		if r := a.run("status", "--verbose"); strings.Contains(r.output(), accusation) {
 			d.fail(hintsAreSafe, "the status accuses without evidence: %s", r)
 		}
 	}

@@ -57,7 +57,7 @@ func (d *drill) convertFolders() {
 	d.syncEverywhere() // a place reviews each snapshot before it accepts the next
 	for _, a := range d.running() {
 		if status := a.execute("status", "--json").stdout; strings.Contains(status, "mass_change") || strings.Contains(status, "pool.folders") {
-			d.fail(hintsLeadHome, "the conversions have left a warning on %s:\n%s", a.name, a.execute("status").output())
+			d.fail(hintsLeadHome, "the conversions have left a warning on %s:\n%s", a.name, a.execute("status", "--verbose").output())
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (d *drill) filesInVault(p *place) []string {
 	defer inspector.destroy()
 	var names []string
 	for _, r := range inspector.replicas() {
-		for _, entry := range query[fileList](inspector, "file", "find", r.Address, "file-").Item.Entries {
+		for _, entry := range query[fileList](inspector, "file", "find", "file-", "--in", r.Address).Item.Entries {
 			if entry.Size < len(contentOf(entry.Name)) { // a client was still writing it
 				d.note("%s has only %d bytes of %s", p, entry.Size, entry.Name)
 				continue

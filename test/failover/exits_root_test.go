@@ -56,7 +56,7 @@ func TestFailback_ContinuesTheVaultOfADeletedShare(t *testing.T) {
 	a, b := leftForGood(t)
 	a.InPool("for s in photos photos/raw photos/raw/2026; do btrfs property set -ts $s ro false; done")
 	a.Eventually(lab.Patience, "status reports the writable share", func() bool {
-		return strings.Contains(a.Must("status"), "is still writable here")
+		return strings.Contains(a.Must("status", "--verbose"), "is still writable here")
 	})
 	a.InPool("btrfs subvolume delete photos/raw/2026 photos/raw photos")
 	b.InPool("echo work >photos/raw/new")

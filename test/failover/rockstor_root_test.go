@@ -310,7 +310,7 @@ func TestRockstor_HintsMountTheLiveShare(t *testing.T) {
 
 	a.System.MountShare("photos-old")
 	a.Must("protect")
-	pasteCommands(a, "sudo umount", a.Must("status"))
+	pasteCommands(a, "sudo umount", a.Must("status", "--verbose"))
 	inShell(a, "! mountpoint /mnt2/photos-old && test ! -e /mnt2/tank/photos-old")
 }
 

@@ -20,7 +20,7 @@ func TestManual_ConvertFolder(t *testing.T) {
 		lab.MustRun(t, "install", "-D", photo, filepath.Join(tank, folder, "beach.jpg"))
 	}
 	r.A.Must("sync")
-	if status := r.A.Must("status"); !strings.Contains(status, "btrmesh share convert "+tank+"/music") {
+	if status := r.A.Must("status", "--verbose"); !strings.Contains(status, "btrmesh share convert "+tank+"/music") {
 		t.Errorf("status does not offer the conversion:\n%s", status)
 	}
 
@@ -43,7 +43,7 @@ func TestStatus_OffersConversionWithoutAnyShare(t *testing.T) {
 	folder := filepath.Join(a.Pool.Path(), "music")
 	lab.MustRun(t, "install", "-D", "/dev/null", filepath.Join(folder, "song"))
 	a.Must("policy", "add", "everything", "--all", "--copies", "1", "--every", "5m")
-	if status := a.Must("status"); !strings.Contains(status, "btrmesh share convert "+folder) {
+	if status := a.Must("status", "--verbose"); !strings.Contains(status, "btrmesh share convert "+folder) {
 		t.Errorf("status does not offer the conversion:\n%s", status)
 	}
 }

@@ -164,7 +164,7 @@ func TestGuide_RecoverFromADiskThatTheSuccessorHasUsed(t *testing.T) {
 		t.Errorf("protect does not say whose copies the disk has:\n%s", out)
 	}
 	successor.Must("sync")
-	out, _, _ := successor.Run("status")
+	out, _, _ := successor.Run("status", "--verbose")
 	if strings.Contains(out, "lost with") || !strings.Contains(out, "recover --from") {
 		t.Errorf("status must offer a recovery without claiming a loss:\n%s", out)
 	}

@@ -103,7 +103,7 @@ func TestInherited_AlteredCopyIsReportedAtOnce(t *testing.T) {
 	}
 	a.Eventually(lab.Patience, "the source reports the damage", func() bool {
 		_, _, exit := a.Run("status", "--check")
-		return exit != 0 && strings.Contains(a.Must("status"), "sudo btrmesh task run photos-nas-b --full")
+		return exit != 0 && strings.Contains(a.Must("status", "--verbose"), "sudo btrmesh task run photos-nas-b --full")
 	})
 	a.Must("task", "run", "photos-nas-b", "--full", "--wait")
 	lab.MustRun(t, "cmp", a.Pool.Path()+"/photos/video", b.Newest("nas-a", "photos")+"/video")
@@ -129,7 +129,7 @@ func TestInherited_VerificationSurvivesAKill(t *testing.T) {
 	a.Kill(syscall.SIGTERM)
 
 	b.Start()
-	if status := b.Must("status"); !isUnverified(b) || !strings.Contains(status, "not verified yet") {
+	if status := b.Must("status", "--verbose"); !isUnverified(b) || !strings.Contains(status, "not verified yet") {
 		t.Errorf("status does not say that the copy is unverified:\n%s", status)
 	}
 	if page := b.Page("/", b.LogIn()); !strings.Contains(page, "not verified yet") {
@@ -146,7 +146,7 @@ func TestInherited_VerificationSurvivesAKill(t *testing.T) {
 	a.InPool("echo newer > photos/new")
 	a.Must("sync")
 	for _, one := range []*lab.Appliance{a, b} {
-		if status := one.Must("status"); strings.Contains(status, "not verified") {
+		if status := one.Must("status", "--verbose"); strings.Contains(status, "not verified") {
 			t.Errorf("%s still says:\n%s", one.Name, status)
 		}
 	}

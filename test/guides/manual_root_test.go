@@ -180,7 +180,7 @@ func TestManual_Rollback(t *testing.T) {
 // deleteHint returns the command with which status offers to delete photos.old.
 func deleteHint(r *lab.Reader, a *lab.Appliance) string {
 	r.T.Helper()
-	status := a.Must("status")
+	status := a.Must("status", "--verbose")
 	found := regexp.MustCompile(`when you no longer need it: (.*photos\.old)\n`).FindStringSubmatch(status)
 	if found == nil {
 		r.T.Fatalf("status does not say how to delete photos.old:\n%s", status)

@@ -159,7 +159,7 @@ func recoverFromVault(r *lab.Reader, a *lab.Appliance, vault string, from ...str
 	if code != 0 {
 		r.T.Fatalf("recover exits with %d:\n%s%s", code, stdout, stderr)
 	}
-	const recovered = "Recovered 2 shares. Replication resumes now." // a pipe counts photos/raw too
+	const recovered = "Recovered 1 share. Replication resumes now."
 	tookOver := "Took over vault " + vault + " from nas-a."
 	for _, want := range []string{tookOver, "Recovery plan:", recovered} {
 		if !strings.Contains(stdout+stderr, want) {
@@ -236,14 +236,14 @@ func TestGuide_USBPools(t *testing.T) {
 	configure(tank + fmt.Sprintf("usb1 = %q\nusb2 = %q\n", usb1, usb2))
 	lab.MustRun(t, "mount", first.Device, usb1)
 	a.Start()
-	a.Eventually(lab.Patience, "nas-b has reported its copies", func() bool { return strings.Contains(a.Must("status"), "shares are safe") })
+	a.Eventually(lab.Patience, "nas-b has reported its copies", func() bool { return strings.Contains(a.Must("status", "--verbose"), " safe\n") })
 	r.Follow("reference/policies.md", "Name pools that are not mounted")
 
 	r.Write(a, "second")
 	lab.MustRun(t, "mount", second.Device, usb2)
 	a.Must("sync")
 	a.Eventually(lab.Patience, "the first disk can be unplugged", func() bool {
-		return strings.Contains(a.Must("status"), "nas-a:usb1 can be unmounted")
+		return strings.Contains(a.Must("status", "--verbose"), "nas-a:usb1 can be unmounted")
 	})
 	if again := a.Must("protect", "--to", usb2); !strings.Contains(again, "already does this") {
 		t.Errorf("naming a disk of the policy by its mount point prints:\n%s", again)

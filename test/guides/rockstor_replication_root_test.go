@@ -150,7 +150,7 @@ func TestRockstor_ProtectSkipsItsReplicaUntilItIsRetired(t *testing.T) {
 		r.run()
 		r.protectTarget()
 	}
-	if status := r.B.Must("status"); !strings.Contains(status, reason) {
+	if status := r.B.Must("status", "--verbose"); !strings.Contains(status, reason) {
 		t.Errorf("status gives no reason:\n%s", status)
 	}
 	r.B.Must("status", "--check")

@@ -187,7 +187,7 @@ func TestManual_Space(t *testing.T) {
 		t.Fatalf("the run fits: %s", diag)
 	}
 	r.Follow("maintenance.md", "A full pool")
-	_, hint, found := strings.Cut(r.B.Must("status"), "sudo btrmesh snapshot delete ")
+	_, hint, found := strings.Cut(r.B.Must("status", "--verbose"), "sudo btrmesh snapshot delete ")
 	if !found {
 		t.Fatal("status does not say how to make room")
 	}

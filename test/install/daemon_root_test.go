@@ -89,7 +89,7 @@ func (n *service) run(t *testing.T, args ...string) (stdout, stderr string, code
 func TestDaemon_ServesUntilSIGTERM(t *testing.T) {
 	n := newService(t)
 	n.start(t)
-	out, errs, code := n.run(t, "status")
+	out, errs, code := n.run(t, "status", "--verbose")
 	if code != 0 || !strings.HasPrefix(out, "nas-t   btrmesh ") {
 		t.Errorf("status exits with %d, prints %q and %q", code, out, errs)
 	}
@@ -151,7 +151,7 @@ func TestDaemon_ReloadsOnSIGHUP(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.wantLog(t, step.want)
-		out, _, _ := n.run(t, "status")
+		out, _, _ := n.run(t, "status", "--verbose")
 		if told := strings.Contains(out, "configuration"); told != (step.status != "") || !strings.Contains(out, step.status) {
 			t.Errorf("status should say %q:\n%s", step.status, out)
 		}
@@ -213,7 +213,7 @@ func TestDaemon_ReportsMissingCapability(t *testing.T) {
 				t.Errorf("daemon --check prints %q and exits with %d", out, code)
 			}
 			n.start(t)
-			status, errs, _ := n.run(t, "status")
+			status, errs, _ := n.run(t, "status", "--verbose")
 			if !strings.Contains(status, "btrmesh runs without "+capability) {
 				t.Errorf("status prints %q and %q", status, errs)
 			}

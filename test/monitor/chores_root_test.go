@@ -126,7 +126,7 @@ func (g guardLab) wantHealth() {
 // paste runs the first hint that contains text, as the plain status prints it.
 func (g guardLab) paste(text string) {
 	g.t.Helper()
-	status := g.Must("status")
+	status := g.Must("status", "--verbose")
 	for line := range strings.Lines(status) {
 		if _, hint, isHint := strings.Cut(line, "sudo btrmesh "); isHint && strings.Contains(hint, text) {
 			g.t.Log("paste: " + hint)
@@ -244,7 +244,7 @@ func TestAttack_InOneFolderIsRolledBackAlone(t *testing.T) {
 	g.must(chores.Attacks()[0].Apply(files[:smallAttack]))
 	g.Must("sync")
 	g.awaitAlarmPins("office")
-	wantMention(g.Appliance, "possible ransomware", "status")
+	wantMention(g.Appliance, "possible ransomware", "status", "--verbose")
 	g.must(os.WriteFile(other+"/after", []byte("saved after the alarm"), 0o644))
 	g.must(os.WriteFile(files[largeShare-1], []byte("edited after the alarm"), 0o644))
 	newWork := lab.DigestOf(t, other)
@@ -254,7 +254,7 @@ func TestAttack_InOneFolderIsRolledBackAlone(t *testing.T) {
 	lab.WantDigest(t, "the rollback", other, newWork)
 
 	g.Must("sync")
-	if status := g.Must("status"); strings.Contains(status, "btrmesh rollback") {
+	if status := g.Must("status", "--verbose"); strings.Contains(status, "btrmesh rollback") {
 		t.Errorf("the status still offers a rollback:\n%s", status)
 	}
 	g.paste("acknowledge")

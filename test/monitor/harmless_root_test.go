@@ -45,7 +45,7 @@ func TestMountInsideShare_WarnsOnlyOfFilesWithoutACopy(t *testing.T) {
 			continue
 		}
 		lab.WantShares("uncovered", a, b)
-		wantMention(a, "its files are in no snapshot", "status")
+		wantMention(a, "its files are in no snapshot", "status", "--verbose")
 	}
 }
 

@@ -280,7 +280,7 @@ func TestUncopiedData_GetsOneNote(t *testing.T) {
 	wantMention(a, want, "protect")
 	a.Must("sync")
 	lab.WantShares("safe", a)
-	wantMention(a, want, "status")
+	wantMention(a, want, "status", "--verbose")
 
 	a.Must("notice", "dismiss", "data.uncopied")
 	status, _ := a.Overview()

@@ -53,7 +53,7 @@ func outputOf(a *lab.Appliance, command ...string) string {
 func wantNamed(t *testing.T, a *lab.Appliance, report func() string, name string, want bool, protectFlags ...string) {
 	t.Helper()
 	texts := map[string]string{"protect": outputOf(a, append([]string{"protect"}, protectFlags...)...)}
-	texts["status"] = outputOf(a, "status")
+	texts["status"] = outputOf(a, "status", "--verbose")
 	texts["the report"] = report()
 	for where, text := range texts {
 		if strings.Contains(text, name) != want {

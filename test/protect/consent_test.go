@@ -136,7 +136,7 @@ func TestAddPolicy_GrantGivesNoTrust(t *testing.T) {
 			Name: "everything", All: true, Copies: 1, Set: task.Patch{EverySeconds: new(int64(300))}, Dry: control.Dry{DryRun: true},
 		})
 		a.Check(err)
-		if want := (control.Fact{Name: "holders", Text: "nas-b"}); !slices.Contains(would.Plan.Facts, want) {
+		if want := (control.Fact{Name: "trusted", Text: "nas-b"}); !slices.Contains(would.Plan.Facts, want) {
 			f.T.Errorf("the dry run says %+v", would.Plan.Facts)
 		}
 		a.ProtectAll()

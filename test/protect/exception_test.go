@@ -19,7 +19,7 @@ func editPolicy(a *meshtest.Member, set task.Patch) string {
 	a.T.Helper()
 	change, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "everything", Set: set})
 	a.Check(err)
-	return strings.Join(say.Texts(say.Style{Owner: a.Name}.PolicyChange(change)), "\n")
+	return strings.Join(say.Texts(say.Style{Self: a.Name}.PolicyChange(change)), "\n")
 }
 
 func wantWords(t *testing.T, text string, words ...string) {
@@ -174,7 +174,7 @@ func TestProtect_NamesThePatternsThatEnd(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		a.MustProtect(control.SetPolicy{To: []string{"usb"}, Set: task.Patch{Ignore: new("*.iso")}})
 		done := a.MustProtect(control.SetPolicy{To: []string{"usb"}, Set: task.Patch{Ignore: new("*.mkv")}})
-		wantWords(t, strings.Join(say.Texts(say.Style{Owner: a.Name}.Protected(done)), "\n"),
+		wantWords(t, strings.Join(say.Texts(say.Style{Self: a.Name}.Protected(done)), "\n"),
 			"Newly ignored: *.mkv. No longer ignored, and uploaded by the next run: *.iso.")
 	})
 }

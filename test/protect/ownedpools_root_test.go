@@ -36,7 +36,7 @@ func TestQuotas_InconsistencyIsReportedWithFix(t *testing.T) {
 	}
 	wantText(true, "btrfs qgroup remove 0/256", "task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.Must("task", "run", "photos-nas-b", "--wait")
-	wantText(true, "btrfs quota rescan -w", "status")
+	wantText(true, "btrfs quota rescan -w", "status", "--verbose")
 	wantText(true, "btrfs quota rescan -w", "doctor", "--only", "pools")
 
 	for _, group := range []string{"1/1", "1/2"} {
@@ -45,7 +45,7 @@ func TestQuotas_InconsistencyIsReportedWithFix(t *testing.T) {
 	}
 	lab.Fill(t, share, "file", 4096)
 	a.Must("task", "run", "photos-nas-b", "--wait")
-	wantText(false, "inconsistent", "status")
+	wantText(false, "inconsistent", "status", "--verbose")
 }
 
 //test:full

@@ -117,7 +117,7 @@ func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
 		if out := holder.Must("file", "ls", share+"/raw"); !strings.Contains(out, "2026") {
 			t.Errorf("ls: %s", out)
 		}
-		if out := holder.Must("file", "find", share, "version"); strings.Count(out, "version") != len(lab.Tree) {
+		if out := holder.Must("file", "find", "version", "--in", share); strings.Count(out, "version") != len(lab.Tree) {
 			t.Errorf("find: %s", out)
 		}
 		to := holder.Pool.Path() + "/copy"

@@ -38,7 +38,7 @@ func TestRotation_UnmountsAndCatchesUp(t *testing.T) {
 		t.Errorf("without a disk, sync exits with %d:\n%s", code, stderr)
 	}
 	a.Must("status", "--check") // the disk is not due yet
-	if out := a.Must("status"); !strings.Contains(out, "photos was last copied") || strings.Contains(out, "is safe") {
+	if out := a.Must("status", "--verbose"); !strings.Contains(out, "photos was last copied") || strings.Contains(out, "is safe") {
 		t.Errorf("without a disk, the status is:\n%s", out)
 	}
 	a.Kill(syscall.SIGKILL)
@@ -93,7 +93,7 @@ func unmountWhenReady(a *lab.Appliance) {
 	a.T.Helper()
 	for attempt := 1; ; attempt++ {
 		a.Eventually(lab.Patience, "the disk can be unplugged", func() bool {
-			return strings.Contains(a.Must("status"), "nas-a:usb can be unmounted and unplugged")
+			return strings.Contains(a.Must("status", "--verbose"), "nas-a:usb can be unmounted and unplugged")
 		})
 		a.Must("status", "--check")
 		out, err := exec.CommandContext(a.T.Context(), "umount", a.Shelf).CombinedOutput()

@@ -24,7 +24,7 @@ func TestSystemRollback_RaisesNoAlarmForOtherSubvolumes(t *testing.T) {
 			t.Fatalf("the replica has %q, want %q", got, content)
 		}
 		for _, on := range []*lab.Appliance{a, b} {
-			if out, _, _ := on.Run("status"); strings.Contains(out, "newer") {
+			if out, _, _ := on.Run("status", "--verbose"); strings.Contains(out, "newer") {
 				t.Fatalf("%s: %s has an alarm:\n%s", content, on.Name, out)
 			}
 		}

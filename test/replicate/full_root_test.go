@@ -41,7 +41,7 @@ func TestFullStateDisk_TargetRespondsAndRecovers(t *testing.T) {
 	second := b.FillUp("more") // use up the space freed by the reserve file
 	a.Refuses(8, "the disk of its state is full", "task", "run", "photos-nas-b", "--wait")
 	b.Must("receive", "list")
-	if text, _, _ := b.Run("status"); !strings.Contains(text, "is full") {
+	if text, _, _ := b.Run("status", "--verbose"); !strings.Contains(text, "is full") {
 		t.Errorf("status does not report the full disk:\n%s", text)
 	}
 	if left := b.Staged(); len(left) != 0 {

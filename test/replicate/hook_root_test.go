@@ -74,7 +74,7 @@ func TestHooks_FailedAfterSnapshotKeepsExitCodes(t *testing.T) {
 	if hint == nil {
 		t.Fatalf("the status of the share has no hint:\n%s", a.Must("status", "app"))
 	}
-	if out := a.Must(strings.Fields(hint[1])...) + a.Must("status"); strings.Contains(out, "after-snapshot") {
+	if out := a.Must(strings.Fields(hint[1])...) + a.Must("status", "--verbose"); strings.Contains(out, "after-snapshot") {
 		t.Errorf("the report outlasts a success:\n%s", out)
 	}
 }

@@ -50,7 +50,7 @@ func TestNestedSubvolume_EmptyInReplicaAndReported(t *testing.T) {
 
 	a.Must(strings.Fields(hint)[1:]...)
 	lab.WantShares("safe safe", a)
-	if out := a.Must("status"); strings.Contains(out, "nested") {
+	if out := a.Must("status", "--verbose"); strings.Contains(out, "nested") {
 		t.Errorf("status still warns after the subvolume got its own task:\n%s", out)
 	}
 }

@@ -85,14 +85,14 @@ func wantRepaired(a *lab.Appliance, aside int) {
 		a.T.Fatalf("%s: moved aside: %q, %v", a.Name, found, err)
 	}
 	for _, path := range found {
-		if status := a.Must("status"); !strings.Contains(status, path) {
+		if status := a.Must("status", "--verbose"); !strings.Contains(status, path) {
 			a.T.Errorf("%s: the status does not name %s:\n%s", a.Name, path, status)
 		}
 		if err := os.RemoveAll(path); err != nil {
 			a.T.Fatal(err)
 		}
 	}
-	if status := a.Must("status"); strings.Contains(status, "damaged") {
+	if status := a.Must("status", "--verbose"); strings.Contains(status, "damaged") {
 		a.T.Errorf("%s: status still reports damage:\n%s", a.Name, status)
 	}
 }

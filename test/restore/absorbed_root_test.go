@@ -23,7 +23,7 @@ func newNestedLab(t *testing.T) (a, b *lab.Appliance) {
 
 func wantStatus(t *testing.T, a *lab.Appliance, fragments ...string) {
 	t.Helper()
-	stdout, stderr, _ := a.Run("status")
+	stdout, stderr, _ := a.Run("status", "--verbose")
 	for _, fragment := range fragments {
 		if !strings.Contains(stdout+stderr, fragment) {
 			t.Fatalf("the status lacks %q:\n%s%s", fragment, stdout, stderr)

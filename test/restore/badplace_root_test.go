@@ -119,7 +119,7 @@ func TestHungMount_CommandsCompleteWhileItHangs(t *testing.T) {
 			lab.WriteRandom(t, file, 1<<10)
 			restores(file, "rollback", "photos", "--to", "latest", "--yes")
 			a.Eventually(5*time.Minute, "status names the place", func() bool {
-				out, _, _ := a.Run("status")
+				out, _, _ := a.Run("status", "--verbose")
 				return strings.Contains(out, "does not answer")
 			})
 			done("status names the place")

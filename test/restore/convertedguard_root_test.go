@@ -82,7 +82,7 @@ func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
 				a.Must("sync")
 			}
 			if hasAlarm() {
-				t.Errorf("an alarm remains:\n%s", a.Must("status"))
+				t.Errorf("an alarm remains:\n%s", a.Must("status", "--verbose"))
 			}
 		})
 	}

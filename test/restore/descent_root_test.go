@@ -60,7 +60,7 @@ func TestRecover_ThatRestoresNothingLeavesTheDisk(t *testing.T) {
 	reinstalled.Must("pool", "adopt", "tank", "--yes")
 	replicas := b.Pool.Path() + "/.btrmesh/replicas"
 	before := lab.DigestOf(t, replicas)
-	status := reinstalled.Must("status")
+	status := reinstalled.Must("status", "--verbose")
 	if first, _, _ := strings.Cut(status, "recover --from"); !strings.Contains(first, "pair invite  # if") {
 		t.Errorf("the first hint is not to pair:\n%s", status)
 	}
@@ -92,7 +92,7 @@ func TestRecover_TrialOnASpareLeavesNoTrace(t *testing.T) {
 	a.Must("vault", "add", "usb", dir, "--take-over", "--yes")
 	a.InPool(`echo newer >docs/letter`)
 	a.Must("sync")
-	if status := a.Must("status"); strings.Contains(status, "newer work") {
+	if status := a.Must("status", "--verbose"); strings.Contains(status, "newer work") {
 		t.Errorf("the unchanged shares of the spare raise an alarm:\n%s", status)
 	}
 }

@@ -76,7 +76,7 @@ func restart(f *lab.FileLab) {
 func findCPU(f *lab.FileLab, dir string) time.Duration {
 	f.Tb.Helper()
 	before := daemonCPU(f)
-	out, warnings, code := f.A.Run("file", "find", dir, "file410")
+	out, warnings, code := f.A.Run("file", "find", "file410", "--in", dir)
 	used := daemonCPU(f) - before
 	if code != 0 || warnings != "" || !strings.Contains(out, "file410\t") {
 		f.Tb.Fatalf("the search exited with %d:\n%s%s", code, out, warnings)

@@ -23,16 +23,20 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 
 	found := []string{"photos/taxes/Tax return 2025.pdf"}
 	for _, words := range [][]string{
-		{"return"}, {"2025 tax"}, {"2025", "tax"}, {"pdf", "photos", "2025"}, {a.Pool.Path(), "return"}, {f.Share, "2025", "tax"},
+		{"return"}, {"2025 tax"}, {"2025", "tax"}, {"pdf", "photos", "2025"}, {"photos", "2025 tax"}, {"photos/taxes", "return"},
+		{"return", "--in", a.Pool.Path()}, {"2025", "tax", "--in", f.Share}, {"2025 tax", "--in", "photos"},
 	} {
 		wantRows(a, found, append([]string{"file", "find"}, words...)...)
 	}
 	wantRows(b, []string{"photos@nas-a/taxes/Tax return 2025.pdf"}, "file", "find", "2025 tax")
 	wantRows(b, []string{"photos@nas-a/taxes/Tax return 2025.pdf"}, "file", "find", "2025 tax", "--from", b.Pool.Path())
-	wantRows(a, nil, "file", "find", "photos", "2025 tax") // one pattern in one share
 	wantRows(a, nil, "file", "find", "no such words")
-	a.Refuses(problem.ExitNotFound, "fotos", "file", "find", "fotos", "return")
-	a.Refuses(problem.ExitNotFound, "share_not_found", "file", "find", "2025", "tax", "--json")
+	wantRows(a, nil, "file", "find", "fotos", "return")
+	a.Refuses(problem.ExitNotFound, "fotos", "file", "find", "return", "--in", "fotos")
+	a.Refuses(problem.ExitUsage, "--in "+f.Share, "file", "find", f.Share, "return")
+	if out := a.Must("file", "find", "2025", "tax", "--json"); strings.Count(out, "\n") != 1 || strings.Count(out, `"taxes/Tax return`) != 1 {
+		t.Errorf("one match is not one object:\n%s", out)
+	}
 	a.Refuses(problem.ExitUsage, "needs DIR", "file", "ls")
 
 	wantRows(a, []string{"photos/album/b", found[0]}, "file", "ls", "--deleted")
@@ -73,7 +77,7 @@ func TestFileFind_ListsTheFilesOfAPartlyMovedFolder(t *testing.T) {
 	a, _ := newGapLab(t, "btrfs subvolume create photos; mkdir photos/garden; echo 1 >photos/garden/a; echo 22 >photos/garden/b")
 	a.InPool("rm photos/garden/b; mv photos/garden photos/yard")
 	wantRows(a, []string{"photos/garden/a", "photos/garden/b"}, "file", "find", "garden")
-	a.Refuses(problem.ExitNotFound, "searched for both words", "file", "find", "garden", "party")
+	wantRows(a, nil, "file", "find", "garden", "party")
 }
 
 //test:full

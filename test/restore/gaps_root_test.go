@@ -60,7 +60,7 @@ func TestRestore_NamesAPartThatChangedWhilePaused(t *testing.T) {
 	t.Parallel()
 	a, b := newGapLab(t, shareWithPart)
 	paused := pausePart(a, "echo 2 | tee photos/a photos/raw/r")
-	wantOutput(t, a, "(lacks raw)", "snapshot", "list", "photos")
+	wantOutput(t, a, "nas-b:tank lacks raw", "snapshot", "list", "photos")
 	for _, listed := range lab.Items[control.Snapshot](a, "snapshot", "list", "photos") {
 		for _, held := range listed.Copies {
 			if slices.Equal(held.MissingParts, []string{"raw"}) != (listed.Name == paused) {

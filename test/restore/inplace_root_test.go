@@ -277,7 +277,7 @@ func TestRollback_BeforeTwoAlarmsChangesNothingWhenRepeated(t *testing.T) {
 	change(`mv sub photos/raw; echo work >photos/raw/honest`)
 	change(`for file in photos/[0-9]* photos/raw/sub/*; do echo encrypted >$file; done`)
 	a.Eventually(lab.Patience, "the alarms of both subvolumes", func() bool {
-		return strings.Count(a.Must("status"), "mass change") >= len(inPlaceTree)
+		return strings.Count(a.Must("status", "--verbose"), "mass change") >= len(inPlaceTree)
 	})
 	a.Must("rollback", "--before-alarm", "--yes")
 	if text := lab.ReadText(t, filepath.Join(mount, "raw", "sub", "2")); text != "1\n2\n" {

@@ -40,7 +40,7 @@ func TestFile_NamesEarlierShareOfTheSameName(t *testing.T) {
 		const restore = "sudo btrmesh restore tank:photos/"
 		wantOnlyHint(a, fileapi.RestoreFile{Path: "usb:photos/old", To: "/tmp/"}, restore+"old --to /tmp/")
 		_, err := a.FindFiles(a.Ctx(), fileapi.FindFiles{Path: "usb:photos", Pattern: "old"})
-		meshtest.WantError(a.T, err, problem.CodeSnapshotNotFound, "sudo btrmesh file find tank:photos old")
+		meshtest.WantError(a.T, err, problem.CodeSnapshotNotFound, "sudo btrmesh file find old --in tank:photos")
 
 		a.Add("usb:photos", b, 60)
 		time.Sleep(time.Minute)
@@ -52,7 +52,7 @@ func TestFile_NamesEarlierShareOfTheSameName(t *testing.T) {
 		wantOnlyHint(a, fileapi.RestoreFile{Path: "usb:photos/gone/old"}, restore+"gone/old --to "+found.LiveDir+"/")
 		dry := fileapi.RestoreFile{Path: "usb:photos/old", At: "latest", To: "/tmp/", DryRun: true}
 		wantOnlyHint(a, dry, restore+"old --at latest --to /tmp/ --dry-run")
-		wantOnlyHint(a, fileapi.RestoreFile{Path: "usb:photos/never"}, "sudo btrmesh file find usb:photos never")
+		wantOnlyHint(a, fileapi.RestoreFile{Path: "usb:photos/never"}, "sudo btrmesh file find never --in usb:photos")
 		wantNewestFile(a, "tank:photos/old", "", "0")
 	})
 }

@@ -31,7 +31,7 @@ func TestPolicy_RollbackWithRunsBetweenTheSteps(t *testing.T) {
 	a, b := l.Nodes[0], l.Nodes[1]
 	at := func(name string) string { return filepath.Join(a.Pool.Path(), name) }
 	a.MakeShares(lab.Tree...)
-	if out := a.Must("policy", "add", "everything", "--all", "--copies", "1", "--every", "5m"); !strings.Contains(out, "holders    nas-b") {
+	if out := a.Must("policy", "add", "everything", "--all", "--copies", "1", "--every", "5m"); !strings.Contains(out, "trusted    nas-b") {
 		t.Errorf("policy add printed:\n%s", out)
 	}
 	a.RunAll()
@@ -63,7 +63,7 @@ func TestPolicy_RollbackWithRunsBetweenTheSteps(t *testing.T) {
 		t.Errorf("the history has lost %s", good)
 	}
 	for _, r := range lab.Items[control.Replica](b, "replica", "list") {
-		if strings.Contains(b.Must("status"), "replica acknowledge "+r.Address) { // every file was rewritten
+		if strings.Contains(b.Must("status", "--verbose"), "replica acknowledge "+r.Address) { // every file was rewritten
 			b.Must("replica", "acknowledge", r.Address)
 		}
 	}

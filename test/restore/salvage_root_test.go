@@ -62,7 +62,7 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 	restore := []string{"task", "restore", "photos-nas-b", "--as", "by-task"}
 	a.Refuses(problem.ExitFailure, "--skip-damaged", append(restore, "--allow-missing")...)
 	a.Eventually(lab.Patience, "status suggests --skip-damaged", func() bool {
-		status, _, _ := a.Run("status")
+		status, _, _ := a.Run("status", "--verbose")
 		return strings.Contains(status, "task restore photos-nas-b --as photos --skip-damaged")
 	})
 	wantSalvaged(a, "by-task", restore...)

@@ -111,7 +111,7 @@ func TestGuest_OnlyAMountedDiskReplacesTheHosts(t *testing.T) {
 
 	lab.MustRun(t, "umount", "--lazy", disk)
 	hostAgain := []string{"vault", "host", disk + "/guest", "--quota", "1G", "--min-keep", "30d"}
-	if out, _, _ := host.Run("status"); !strings.Contains(out, strings.Join(hostAgain, " ")) {
+	if out, _, _ := host.Run("status", "--verbose"); !strings.Contains(out, strings.Join(hostAgain, " ")) {
 		t.Errorf("the host's status lacks the hint:\n%s", out)
 	}
 	host.Refuses(exitUnusable, "not mounted at "+disk, hostAgain...)
@@ -159,10 +159,10 @@ func TestVault_ReadOnlyDiskIsNamed(t *testing.T) {
 			t.Errorf("%s does not name the causes:\n%s", command, text)
 		}
 	}
-	if out, _, _ := a.Run("status"); !strings.Contains(out, remount+"\n") || strings.Contains(out, "vault check") {
+	if out, _, _ := a.Run("status", "--verbose"); !strings.Contains(out, remount+"\n") || strings.Contains(out, "vault check") {
 		t.Errorf("status has the wrong hints:\n%s", out)
 	}
-	if out, _, _ := host.Run("status"); !strings.Contains(out, remount+"\n") {
+	if out, _, _ := host.Run("status", "--verbose"); !strings.Contains(out, remount+"\n") {
 		t.Errorf("the host's status lacks the hint:\n%s", out)
 	}
 	for _, vault := range []string{"usb", "friend"} {

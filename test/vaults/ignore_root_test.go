@@ -78,7 +78,7 @@ func TestIgnore_RollbackLeavesIgnoredFilesAlone(t *testing.T) {
 	a := startIgnoring(t, lab.New(t, "nas-a").Nodes[0])
 	a.wantSays(a.protect("--ignore", "#recycle"), "*.iso: 2 files", "/raw/thumbs: 1 file, 4 B", "tagged caches: 1 file", "#recycle matches nothing")
 	first := a.age()
-	a.wantSays(a.Must("status"), "Left out of photos", "*.iso, /tmp, /raw/thumbs")
+	a.wantSays(a.Must("status", "--verbose"), "Left out of photos", "*.iso, /tmp, /raw/thumbs")
 	a.Must("replica", "verify", "photos@nas-a")
 	a.wantSays(a.output("restore", "photos/big.iso", "--at", first, "--to", t.TempDir()+"/"), "pattern *.iso", "nas-a:tank has it")
 	a.wantSays(a.output("restore", "photos", "--at", first, "--to", t.TempDir()+"/"), "leaves out *.iso")
@@ -181,14 +181,14 @@ func TestIgnore_RecoveryPrefersTheWholeCopy(t *testing.T) {
 	a.WantInPool("photos/big.iso", "old")
 	a.WantInPool("photos/raw/thumbs/x", "old")
 	a.Must("sync")
-	a.wantSays(a.output("status"), "newer work")
+	a.wantSays(a.output("status", "--verbose"), "newer work")
 
 	a.Must("rollback", "tank:photos", "--to", newer, "--yes")
 	a.WantInPool("photos/raw/kept", "newer")
 	a.WantInPool("photos/big.iso", "old")
 	a.Must("sync")
 	a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
-	if status := a.output("status"); strings.Contains(status, "newer work") || strings.Contains(status, "ignored files") {
+	if status := a.output("status", "--verbose"); strings.Contains(status, "newer work") || strings.Contains(status, "ignored files") {
 		t.Errorf("the share has the newest state and its ignored files, but:\n%s", status)
 	}
 }
@@ -215,7 +215,7 @@ func TestIgnore_FilteredRecoveryKeepsTheLastWholeCopy(t *testing.T) {
 			a.Eventually(lab.Patience, "nas-b answers", func() bool { return a.Pings(b) == nil })
 			a.wantSays(a.output("recover", "--yes"), "sudo btrmesh restore tank:photos")
 			a.age()
-			a.wantSays(a.output("status"), "has ignored files", "sudo btrmesh restore tank:photos ")
+			a.wantSays(a.output("status", "--verbose"), "has ignored files", "sudo btrmesh restore tank:photos ")
 			a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
 			for _, name := range []string{"photos/big.iso", "photos/raw/thumbs/x"} {
 				a.Must("restore", name, "--to", a.Pool.Path()+"/")

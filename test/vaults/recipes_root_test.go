@@ -86,7 +86,7 @@ func TestSSH_RefusedLoginIsRepeatedOnlyOnRequest(t *testing.T) {
 		wantMentions(t, out+diag, "does not accept the login")
 		logins := server.Connections.Load()
 		for range 3 {
-			out, diag, _ = a.Run("status")
+			out, diag, _ = a.Run("status", "--verbose")
 			wantMentions(t, out+diag, "does not accept the login")
 			a.Run("file", "ls", "photos")
 			a.Run("vault", "list")

@@ -106,7 +106,7 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	a.Must("replica", "restore", "photos", "--from", vault, "--key-file", key, "--as", a.Pool.Path()+"/copy")
 	lab.WantSame(t, a.Pool.Path()+"/photos/raw", a.Pool.Path()+"/copy/raw")
 
-	r.want(problem.ExitNotFound, "btrmesh file find photos@nas-a typo --from "+vault, "restore", "photos/typo", "--to", ".")
+	r.want(problem.ExitNotFound, "btrmesh file find typo --in photos@nas-a --from "+vault, "restore", "photos/typo", "--to", ".")
 	r.want(problem.ExitNotFound, "photos@nas-a", "file", "ls", "films")
 	r.want(problem.ExitUsage, "either", "file", "ls", "photos", "--from-disk", vault)
 	hint := "btrmesh file ls photos --from " + vault + " --deleted"

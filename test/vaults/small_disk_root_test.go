@@ -30,7 +30,7 @@ func TestVault_DiskThatIsTooSmallForTheFirstCopy(t *testing.T) {
 	if exit != problem.ExitTransfer || !strings.Contains(result+refusal, "the first copy of photos does not fit") {
 		t.Errorf("sync exits with %d:\n%s%s", exit, result, refusal)
 	}
-	status, warnings, _ := a.Run("status")
+	status, warnings, _ := a.Run("status", "--verbose")
 	for _, useless := range []string{"vault prune", "--keep-target", "--when-full"} {
 		if text := result + refusal + status + warnings; strings.Contains(text, useless) {
 			t.Errorf("%s cannot help:\n%s", useless, text)

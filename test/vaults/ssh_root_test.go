@@ -77,7 +77,7 @@ func TestSSH_FromSetupToRecovery(t *testing.T) {
 	a.InPool("echo second >photos/raw/note")
 	out, diag, _ := a.Run("sync")
 	wantMentions(t, out+diag, replaced, "--host-key FINGERPRINT")
-	out, diag, _ = a.Run("status")
+	out, diag, _ = a.Run("status", "--verbose")
 	wantMentions(t, out+diag, replaced, "--host-key FINGERPRINT")
 	a.Refuses(problem.ExitNotAllowed, "instead of", confirmed...)
 	a.Must(append(add, "--host-key", replaced)...)

@@ -120,6 +120,6 @@ func TestUnwritable_OwnVaultRestoresADeadDisk(t *testing.T) {
 	a.ReplaceDisk()
 
 	wantMentions(t, a.Must("file", "ls", "photos"), "video")
-	wantMentions(t, a.Must("recover", "--yes"), "shares. Warning: nothing is copied to box")
+	wantMentions(t, a.Must("recover", "--yes"), "1 share.\n  warning: nothing is copied to box")
 	a.WantInPool("photos/raw/note", "first")
 }

@@ -74,6 +74,7 @@ func (r *reconciler) bestPool(g *Goal, h *Holder, only string) (best candidate, 
 // except in a drain, which prefers the chosen successor to all others unless that has the share already.
 func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	var best candidate
+	var choices int
 	var undecided, withdrawn, unable, drained *Holder
 	existing := r.tasks[g.Share.UUID]
 	successor, onlySuccessor := r.successorFor(g.Share.UUID, r.holders[replaced.Target])
@@ -93,14 +94,19 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 			}
 		case h.Trust != state.TrustGiven:
 			undecided = h
-		case best.holder == nil || c.isBetterThan(best):
-			best = c
+		default:
+			choices++
+			if best.holder == nil || c.isBetterThan(best) {
+				best = c
+			}
 		}
 	}
 	switch {
 	case best.holder != nil && onlySuccessor:
 		r.add(g, best, replaced, Successor)
-	case best.holder != nil:
+	case choices == 1:
+		r.add(g, best, replaced, OnlyChoice)
+	case choices > 1:
 		r.add(g, best, replaced, best.reason())
 	case undecided != nil:
 		g.Shortage = Shortage{Cause: Untrusted, Holder: undecided.ID}

@@ -144,6 +144,7 @@ const (
 	Named        // by the policy
 	NamedButAway // the same, and the disk is unplugged
 	Successor    // the owner chose it for a drain
+	OnlyChoice   // no other trusted appliance can take the copy
 )
 
 // Goal describes the copies of a share that a policy selects or a drain affects, after the changes.

@@ -119,6 +119,8 @@ func PlacementReason(r placement.Reason) string {
 		return "it is not mounted now; the copy starts when it is"
 	case placement.Successor:
 		return "you chose it"
+	case placement.OnlyChoice:
+		return "the only choice"
 	case placement.HoldsParent:
 		return "it holds the enclosing share"
 	case placement.HasSnapshot:

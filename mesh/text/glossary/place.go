@@ -1,5 +1,5 @@
-// Package glossary names places and counts shares as their owner does. Pages, terminals and alerts use it. JSON and piped
-// output keep the addresses of places, and count each nested subvolume.
+// Package glossary names places and counts shares as their owner does. Pages, commands and alerts use it. JSON and tab-separated
+// lists keep the addresses of places, and count each nested subvolume.
 package glossary
 
 import (

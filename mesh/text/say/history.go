@@ -23,7 +23,7 @@ func (s Style) EditedHistory(h *control.HistoryChange) (facts []control.Fact) {
 	for _, at := range byPlace(h) {
 		sentences := slices.Concat(s.changedSettings(at), keptSettings(at), laterDeletions(at))
 		if len(sentences) > 0 {
-			facts = append(facts, control.Fact{Name: glossary.Address(s.Owner, at.place), Text: strings.Join(sentences, " ")})
+			facts = append(facts, control.Fact{Name: glossary.Address(s.Self, at.place), Text: strings.Join(sentences, " ")})
 		}
 		for _, c := range at.edits() {
 			if !c.Settings.Hint.IsZero() && len(hints) < maxHistoryLines {
@@ -256,7 +256,7 @@ func changesHistory(c control.SettingsChange) bool {
 // Exceptions lists the copies whose settings do not all come from their policy.
 func (s Style) Exceptions(p control.Policy) (facts []control.Fact) {
 	for _, e := range p.Exceptions {
-		text := cmp.Or(e.Share, "all shares") + " → " + glossary.Address(s.Owner, e.Place) + ": " + OwnSettings(e)
+		text := cmp.Or(e.Share, "all shares") + " → " + glossary.Address(s.Self, e.Place) + ": " + OwnSettings(e)
 		facts = append(facts, control.Fact{Name: "exception", Text: text})
 	}
 	return facts

@@ -43,7 +43,7 @@ func (at placeChanges) isUnknown() bool {
 func (s Style) unreadPlaces(h *control.HistoryChange, consequence string) (facts []control.Fact) {
 	for _, at := range byPlace(h) {
 		if at.isUnknown() {
-			facts = append(facts, control.Fact{Name: "unknown", Text: glossary.Address(s.Owner, at.place) + " cannot be read, so " + consequence})
+			facts = append(facts, control.Fact{Name: "unknown", Text: glossary.Address(s.Self, at.place) + " cannot be read, so " + consequence})
 		}
 	}
 	return facts
@@ -92,7 +92,7 @@ func (s Style) lostSentences(share control.ShareHistory, verb string) string {
 	}
 	switch {
 	case len(share.Unread) > 0:
-		text += " Not checked: " + firstNames(glossary.Addresses(s.Owner, share.Unread)) + "."
+		text += " Not checked: " + firstNames(glossary.Addresses(s.Self, share.Unread)) + "."
 	case share.LastCopy:
 		text += " No other snapshot of it remains."
 	}

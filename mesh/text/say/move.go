@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 )
 
@@ -14,7 +15,7 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 	var lines []string
 	for _, c := range o.Shares {
 		isNamesake := func(other control.ShareChange) bool { return other.Share == c.Share && other.Pool != c.Pool }
-		if s.Owner != "" && slices.ContainsFunc(o.Shares, isNamesake) {
+		if slices.ContainsFunc(o.Shares, isNamesake) {
 			c.Share = c.Pool + ":" + c.Share
 		}
 		lines = append(lines, s.shareChange(o, c, dry))
@@ -23,7 +24,7 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 		}
 	}
 	if dry {
-		lines = append(lines, s.RestorePlanWithGaps(o.Restore)...)
+		lines = append(lines, s.planExceptions(o)...)
 	}
 	lines = append(lines, s.savedStates(o.Shares, dry)...)
 	for _, warning := range o.Warnings {
@@ -36,6 +37,21 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 		lines = append(lines, "  "+next.String())
 	}
 	return lines
+}
+
+// planExceptions describes the restore plan of o without the subvolumes that the sentences about the shares cover.
+func (s Style) planExceptions(o control.ShareOperation) []string {
+	if o.Restore == nil {
+		return nil
+	}
+	plan := *o.Restore
+	plan.Parts = seq.Filter(plan.Parts, func(part control.RestorePart) bool {
+		isRestored := part.Action == control.PartCreate || part.Action == control.PartInPlace
+		hasRemark := part.Gap != "" || part.Alarm || part.Damage || part.NewerWork
+		hasStatedTime := slices.ContainsFunc(o.Shares, func(c control.ShareChange) bool { return c.TakenAt.Equal(part.TakenAt) })
+		return !isRestored || hasRemark || !hasStatedTime
+	})
+	return s.RestorePlanWithGaps(&plan)
 }
 
 func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry bool) string {

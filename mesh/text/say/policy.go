@@ -8,6 +8,8 @@ import (
 
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
+	"btrmesh/mesh/text/sharecount"
 )
 
 // Selection describes the shares of a policy: "all except tmp".
@@ -15,27 +17,31 @@ func Selection(p control.Policy) string {
 	return cmp.Or(strings.Join(p.Shares, ", "), "all") + Prefixed(" except ", strings.Join(p.Exclude, ", "))
 }
 
-// Targets describes where a policy puts copies: "nas-b, nas-c" or "any 2".
-func Targets(p control.Policy) string {
-	return cmp.Or(strings.Join(p.To, ", "), fmt.Sprintf("any %d", p.Copies))
+// Targets describes where a policy puts copies: "nas-b, cloud" or "2 other appliances".
+func (s Style) Targets(p control.Policy) string {
+	return cmp.Or(strings.Join(glossary.Addresses(s.Self, p.To), ", "), quantity.Count(p.Copies, "other appliance"))
+}
+
+// Selected counts the shares of a policy, and those that have all their copies.
+func (Style) Selected(p control.Policy) (all, complete int64) {
+	shares := sharecount.Group(p.Selected, sharecount.OfSelected)
+	lacksCopy := func(part control.PolicyShare) bool { return part.Copies < p.WantedCopies() || part.Shortage != "" }
+	for _, parts := range shares {
+		if !slices.ContainsFunc(parts, lacksCopy) {
+			complete++
+		}
+	}
+	return int64(len(shares)), complete
 }
 
 // PolicyChange lists the effects of a change to a policy.
 func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
-	facts := slices.Concat(s.Holders(c.Policy), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
+	facts := slices.Concat(Holders(c.Policy), s.NewCopies(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
 	facts = slices.Concat(facts, IgnoredFiles(c.Ignored, s.Units.Size), archivedTasks(c.Archived))
 	if pruning := c.History.Pruning(); pruning != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*pruning)})
 	}
-	return s.forOwner(append(facts, s.EditedHistory(c.History)...), c.History)
-}
-
-// forOwner applies OnlyChanges unless a script reads the facts.
-func (s Style) forOwner(facts []control.Fact, h *control.HistoryChange) []control.Fact {
-	if s.Owner == "" {
-		return facts
-	}
-	return OnlyChanges(facts, h)
+	return OnlyChanges(append(facts, s.EditedHistory(c.History)...), c.History)
 }
 
 // Warnings makes a fact of each warning.
@@ -51,7 +57,7 @@ func Holders(p control.Policy) []control.Fact {
 	if len(p.Holders) == 0 {
 		return nil
 	}
-	return []control.Fact{{Name: "holders", Text: strings.Join(p.Holders, ", ")}}
+	return []control.Fact{{Name: "trusted", Text: strings.Join(p.Holders, ", ")}}
 }
 
 func archivedTasks(names []string) (facts []control.Fact) {
@@ -63,7 +69,7 @@ func archivedTasks(names []string) (facts []control.Fact) {
 
 // TrustChange lists the effects of giving or withdrawing trust.
 func (s Style) TrustChange(c control.TrustChange) []control.Fact {
-	facts := slices.Concat([]control.Fact{{Name: "ID", Text: c.ID}}, s.placements(c.Placed), archivedTasks(c.Archived))
+	facts := slices.Concat([]control.Fact{{Name: "ID", Text: c.ID}}, s.NewCopies(c.Placed), archivedTasks(c.Archived))
 	if len(c.Resumed) > 0 {
 		facts = append(facts, control.Fact{Name: "resume", Text: strings.Join(c.Resumed, ", ")})
 	}
@@ -90,7 +96,7 @@ func PolicyLosses(c control.PolicyChange) (losses []string) {
 
 // Drain lists the progress of a drain.
 func (s Style) Drain(d control.Drain) []control.Fact {
-	facts := slices.Concat(s.placements(d.Placed), Shortages(d.Blocked), SuccessorEffects(d))
+	facts := slices.Concat(s.NewCopies(d.Placed), Shortages(d.Blocked), SuccessorEffects(d))
 	if len(d.Remaining) > 0 {
 		facts = append(facts, control.Fact{Name: "to replace", Text: strings.Join(d.Remaining, ", ")})
 	} else {
@@ -121,14 +127,6 @@ func SuccessorEffects(d control.Drain) (facts []control.Fact) {
 	}
 	if len(d.Superseded) > 0 {
 		facts = append(facts, control.Fact{Name: "stops", Text: strings.Join(d.Superseded, ", ") + ", in favour of " + d.Successor})
-	}
-	return facts
-}
-
-func (s Style) placements(list []control.Placement) (facts []control.Fact) {
-	for _, p := range list {
-		text := fmt.Sprintf("%s → %s, ~%s (%s)", p.Share, p.Target, s.Units.Size(p.EstimateBytes), p.Reason)
-		facts = append(facts, control.Fact{Name: "copy", Text: text})
 	}
 	return facts
 }

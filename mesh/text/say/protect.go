@@ -3,6 +3,7 @@ package say
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/internal/hint"
@@ -10,11 +11,12 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/sharecount"
 )
 
-// maxListedCopies is the number of new copies above which only their total is shown.
-const maxListedCopies = 12
+// maxListedShares is the number of shares above which the new copies in a place are only counted.
+const maxListedShares = 12
 
 // Protected describes a policy and the effects of creating or extending it.
 func (s Style) Protected(p control.Protected) []control.Fact {
@@ -29,7 +31,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	}
 	facts = append(facts, s.placeExceptions(p.PolicyChange)...)
 	facts = append(facts, historyFacts(p)...)
-	if s.Owner != "" && p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
+	if p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
 		facts = append(facts, control.Fact{Name: "note", Text: "--every 1h is usual for a vault, because a provider may bill each copy"})
 	}
 	if p.Policy.Thins() {
@@ -48,15 +50,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	facts = append(facts, OtherCopies(p)...)
 	words := LoadWords{Size: s.Units.Size, Span: quantity.Duration, Place: func(target string) string { return target }}
 	facts = append(facts, Loads(p.PolicyChange, words)...)
-	change := p.PolicyChange
-	if len(change.Placed) > maxListedCopies {
-		facts = append(facts, s.placementTotals(change.Placed)...)
-		change.Placed = nil
-	}
-	facts = append(facts, s.PolicyChange(change)...)
-	if len(p.OtherTasks) > 0 && s.Owner == "" { // a terminal has the caveat, with its remedy
-		facts = append(facts, control.Fact{Name: "warning", Text: "these tasks keep their own settings: " + firstNames(p.OtherTasks)})
-	}
+	facts = append(facts, s.PolicyChange(p.PolicyChange)...)
 	facts = append(facts, Uncopied(p)...)
 	for _, vault := range p.UnconfirmedVaults {
 		if slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Vault.Name == vault }) { // its sheet follows
@@ -65,7 +59,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		text := hint.VaultConfirm.For(vault).Intro("the vault counts once you have entered its key")
 		facts = append(facts, control.Fact{Name: "warning", Text: text.String()})
 	}
-	return s.forOwner(facts, p.History)
+	return OnlyChanges(facts, p.History)
 }
 
 // placeExceptions lists the own settings of the places that get new copies.
@@ -119,30 +113,29 @@ func ProtectHints(unused []control.Destination) (hints hint.List) {
 	return hints
 }
 
-// NewCopies lists the copies that a change adds, or sums them up if they are many.
-func (s Style) NewCopies(list []control.Placement) []control.Fact {
-	if len(list) > maxListedCopies {
-		return s.placementTotals(list)
-	}
-	return s.placements(list)
-}
-
-// placementTotals sums up the new copies in each place.
-func (s Style) placementTotals(list []control.Placement) []control.Fact {
-	var places []string
-	shares := map[string][]control.Placement{}
-	bytes := map[string]int64{}
-	for _, p := range list {
-		if !slices.Contains(places, p.Target) {
-			places = append(places, p.Target)
+// NewCopies describes the copies that a change adds. The shares that go to one place for one reason get one fact.
+func (s Style) NewCopies(list []control.Placement) (facts []control.Fact) {
+	type choice struct{ place, reason string }
+	var choices []choice
+	copies := map[choice][]control.Placement{}
+	for _, parts := range sharecount.Group(list, sharecount.OfPlacement) {
+		chosen := choice{parts[0].Target, parts[0].Reason}
+		if copies[chosen] == nil {
+			choices = append(choices, chosen)
 		}
-		shares[p.Target] = append(shares[p.Target], p)
-		bytes[p.Target] += p.EstimateBytes
+		copies[chosen] = append(copies[chosen], parts...)
 	}
-	var facts []control.Fact
-	for _, place := range places {
-		names := shareNames(s, shares[place], sharecount.OfPlacement)
-		text := fmt.Sprintf("%s → %s, ~%s", quantity.Count(int64(len(names)), "share"), place, s.Units.Size(bytes[place]))
+	for _, chosen := range choices {
+		var bytes int64
+		for _, p := range copies[chosen] {
+			bytes += p.EstimateBytes
+		}
+		names := sharecount.Names(copies[chosen], sharecount.OfPlacement)
+		shares := strings.Join(names, ", ")
+		if len(names) > maxListedShares {
+			shares = quantity.Count(int64(len(names)), "share")
+		}
+		text := fmt.Sprintf("%s → %s, ~%s (%s)", shares, glossary.Address(s.Self, chosen.place), s.Units.Size(bytes), chosen.reason)
 		facts = append(facts, control.Fact{Name: "copy", Text: text})
 	}
 	return facts

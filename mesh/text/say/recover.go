@@ -1,7 +1,6 @@
 package say
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,7 +13,7 @@ import (
 	"btrmesh/mesh/core/setting"
 )
 
-// Recovery describes the plan of a recovery, with a sentence for each share.
+// Recovery describes the plan of a recovery.
 func (s Style) Recovery(p control.RecoveryPlan) []string {
 	lines := []string{"Recovery plan:"}
 	switch {
@@ -27,18 +26,7 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 		lines = []string{"Nothing to recover. To take over from a lost appliance, first run on each holder of its replicas: " +
 			step.ReplaceAny().String(), step.RecoverFromAny().Intro("To recover from a vault or a backup disk").String()}
 	}
-	for _, share := range p.Shares {
-		lines = append(lines, "  "+share.Share+": "+cmp.Or(Prefixed("cannot be recovered: ", share.Problem), s.recoveredShare(share)))
-	}
-	return slices.Concat(lines, s.restoreSpace(p.Restore), s.recoveredSettings(p), recoveryWarnings(p))
-}
-
-// RecoveryTable is like Recovery, but has the restored shares in a table.
-func (s Style) RecoveryTable(p control.RecoveryPlan) []string {
-	if p.Restore == nil {
-		return s.Recovery(p)
-	}
-	return slices.Concat([]string{"Recovery plan:"}, s.RestorePlan(p.Restore), s.RecoverySteps(p), recoveryWarnings(p))
+	return slices.Concat(lines, s.RestorePlan(p.Restore), s.RecoverySteps(p), recoveryWarnings(p))
 }
 
 // RecoverySteps describes what a recovery does besides its RestorePlan, in indented lines.
@@ -49,7 +37,7 @@ func (s Style) RecoverySteps(p control.RecoveryPlan) (lines []string) {
 		case share.Problem != "":
 			lines = append(lines, "  "+share.Share+": cannot be recovered: "+share.Problem)
 		case share.From == "":
-			lines = append(lines, "  "+share.Share+": "+s.recoveredShare(share))
+			lines = append(lines, "  "+share.Share+": "+presentShare(share))
 		default:
 			tasks = append(tasks, share.Tasks...)
 		}
@@ -84,13 +72,10 @@ func recoveryWarnings(p control.RecoveryPlan) (lines []string) {
 	return lines
 }
 
-func (s Style) recoveredShare(share control.RecoveredShare) string {
+// presentShare describes a share that needs no restore.
+func presentShare(share control.RecoveredShare) string {
 	text := "already in " + share.Pool
-	switch {
-	case share.From != "":
-		text = fmt.Sprintf("restore into %s from %s as of %s, ~%s",
-			share.Pool, share.From, s.Moment(share.TakenAt), s.Units.Size(share.EstimateBytes))
-	case len(share.Newer) > 0:
+	if len(share.Newer) > 0 {
 		text = fmt.Sprintf("the share in %s is older than snapshot %s on %s", share.Pool, share.Newer[0].Snapshot, share.Newer[0].From)
 	}
 	return text + Prefixed("; recreate ", strings.Join(share.Tasks, ", "))

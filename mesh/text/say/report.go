@@ -92,5 +92,5 @@ func (s Style) placeReport(st control.Status, p Place, now time.Time) string {
 		checked = "last checked " + quantity.Ago(now.Sub(h.checked))
 	}
 	state := quantity.Count(p.Shares, "share") + ", " + p.Text
-	return glossary.Address(s.Owner, p.Name) + ": " + strings.Join([]string{state, copies, free, checked}, "; ")
+	return glossary.Address(s.Self, p.Name) + ": " + strings.Join([]string{state, copies, free, checked}, "; ")
 }

@@ -15,8 +15,8 @@ import (
 
 // RestorePlan describes a plan as an indented table, followed by the space that it needs. p may be nil.
 func (s Style) RestorePlan(p *control.RestorePlan) []string {
-	if p == nil {
-		return nil
+	if p == nil || len(p.Parts) == 0 {
+		return s.restoreSpace(p)
 	}
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
@@ -35,7 +35,7 @@ func (s Style) RestorePlan(p *control.RestorePlan) []string {
 		if part.SizeBytes > 0 {
 			size = s.Units.Size(part.SizeBytes)
 		}
-		write(part.Share, taken, cmp.Or(glossary.Address(s.Owner, part.From), "-"), size, PartAction(part))
+		write(part.Share, taken, cmp.Or(glossary.Address(s.Self, part.From), "-"), size, PartAction(part))
 	}
 	_ = table.Flush()
 	return append(strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n"), s.restoreSpace(p)...)
@@ -100,7 +100,7 @@ func (s Style) TestedPlace(p control.TestedPlace) string {
 			bytes += part.SizeBytes
 		}
 	}
-	return fmt.Sprintf("%s passed: restored and discarded %s, %s.", p.Place, s.CountShares(shares), s.Units.Size(bytes))
+	return fmt.Sprintf("%s passed: restored and discarded %s, %s.", p.Place, CountShares(shares), s.Units.Size(bytes))
 }
 
 // LastRecoveryTest continues the name of a place.

@@ -19,10 +19,7 @@ const Unknown = "-"
 type Style struct {
 	Units quantity.Units
 	Zone  *time.Location // nil: UTC
-
-	// Owner is the appliance whose owner reads the text. If it is set, places have the owner's names, and a nested subvolume
-	// counts as a part of its share. Otherwise the text has the form that scripts know.
-	Owner string
+	Self  string         // the appliance that has answered, whose vaults need only their names; empty without a daemon
 }
 
 // Local returns t in the zone of the style.

@@ -6,7 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/plan"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/text/glossary"
 )
 
 // Pin describes a pin: "pinned until 2027-01-24 10:00:00 (before the upgrade)".
@@ -37,7 +41,14 @@ func (s Style) Pin(p control.Pin) string {
 
 // KeptBy lists the problem, the pins and the other reasons to keep a snapshot, and the parts that it lacks.
 func (s Style) KeptBy(c control.SnapshotCopy) string {
-	var parts []string
+	text := cmp.Or(strings.Join(s.reasonsToKeep(c), ", "), "expired")
+	if len(c.MissingParts) > 0 {
+		text += " (" + LacksParts(c.MissingParts) + ")"
+	}
+	return text
+}
+
+func (s Style) reasonsToKeep(c control.SnapshotCopy) (parts []string) {
 	if c.Problem != "" {
 		parts = append(parts, c.Problem)
 	}
@@ -49,11 +60,39 @@ func (s Style) KeptBy(c control.SnapshotCopy) string {
 			parts = append(parts, reason)
 		}
 	}
-	text := cmp.Or(strings.Join(parts, ", "), "expired")
-	if len(c.MissingParts) > 0 {
-		text += " (" + LacksParts(c.MissingParts) + ")"
+	return parts
+}
+
+// KeptAnywhere sums up KeptBy for all copies of a snapshot. It names the reasons that retention's daily work does not explain.
+func (s Style) KeptAnywhere(copies []control.SnapshotCopy) string {
+	var notes []string
+	isKept := false
+	for _, c := range copies {
+		isKept = isKept || len(c.KeptBy) > 0 || len(c.Pins) > 0
+		place := glossary.Address(s.Self, c.Appliance+":"+c.Pool)
+		c.Pins = seq.Filter(c.Pins, func(p control.Pin) bool { return p.Kind != control.PinBaseline })
+		c.KeptBy = seq.Filter(c.KeptBy, func(reason string) bool { return !isRoutineReason(reason) })
+		if c.Problem != "" {
+			c.Problem += " in " + place
+		}
+		if len(c.MissingParts) > 0 {
+			notes = append(notes, place+" "+LacksParts(c.MissingParts))
+		}
+		notes = append(notes, s.reasonsToKeep(c)...)
 	}
-	return text
+	switch {
+	case len(notes) > 0:
+		slices.Sort(notes)
+		return strings.Join(slices.Compact(notes), ", ")
+	case isKept:
+		return "retention"
+	}
+	return "expired"
+}
+
+func isRoutineReason(reason string) bool {
+	isRule := slices.ContainsFunc(setting.KeepRules(), func(rule plan.KeepRule) bool { return rule.Name == reason })
+	return isRule || slices.Contains([]string{"newest", "oldest", "base", "guard baseline", "nested part"}, reason)
 }
 
 // LacksParts names the nested subvolumes that a restore point lacks.

@@ -20,7 +20,7 @@ func (s Style) Synced(result control.Sync) []string {
 		if c.Error != nil {
 			continue
 		}
-		if s.Owner != "" && hasFailedPart(result, c) { // for an owner, the part belongs to the share
+		if hasFailedPart(result, c) {
 			continue
 		}
 		if c.Result == control.ResultAway {
@@ -36,7 +36,7 @@ func (s Style) Synced(result control.Sync) []string {
 	}
 	var lines []string
 	for _, place := range places {
-		names := shareNames(s, shares[place], sharecount.OfSyncCopy)
+		names := sharecount.Names(shares[place], sharecount.OfSyncCopy)
 		count := quantity.Count(int64(len(names)), "share")
 		switch {
 		case !result.Done:

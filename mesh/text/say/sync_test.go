@@ -18,7 +18,7 @@ func TestSynced_DoesNotCountAShareWhosePartFailed(t *testing.T) {
 		{Share: "photos/raw", PartOf: "photos", Place: "nas-c:tank"},
 	}}
 	want := []string{"✓ nas-b:tank: 1 share up to date.", "✓ nas-c:tank: 1 share up to date."}
-	if got := (Style{Owner: "nas-a"}).Synced(result); !slices.Equal(got, want) {
+	if got := (Style{Self: "nas-a"}).Synced(result); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -141,13 +141,9 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 	if v.Text == "" {
 		return nil
 	}
-	lines := []string{v.Text}
-	if s.Owner != "" {
-		lines[0] = cmp.Or(v.Headline, v.Text)
-		v.WithoutTask = sharecount.WithoutTask(v)
-	}
-	if len(v.WithoutTask) > 0 {
-		lines = append(lines, "not replicated: "+firstNames(v.WithoutTask))
+	lines := []string{cmp.Or(v.Headline, v.Text)}
+	if names := sharecount.WithoutTask(v); len(names) > 0 {
+		lines = append(lines, "not replicated: "+firstNames(names))
 	}
 	if !v.RestoreTestedAt.IsZero() {
 		lines = append(lines, "last restore test "+quantity.Ago(now.Sub(v.RestoreTestedAt)))
