@@ -36,6 +36,31 @@ func (s settings) equal(other settings) bool {
 	return s.file == other.file && slices.Equal(s.added, other.added)
 }
 
+// byChannel returns the settings that concern each channel, by its name.
+func (s settings) byChannel() map[string]Config {
+	configs := map[string]Config{}
+	for _, ch := range slices.Concat(s.channels(), s.heartbeats()) {
+		config := s.file.only(ch.kind)
+		if i := slices.IndexFunc(s.added, func(c state.AlertChannel) bool { return c.Name == ch.added }); i >= 0 {
+			config = configOf(s.added[i], s.file.CA)
+		}
+		configs[ch.name] = config
+	}
+	return configs
+}
+
+// only returns c without the other kinds of channel.
+func (c Config) only(kind string) Config {
+	if kind == commandChannel {
+		return Config{Command: c.Command}
+	}
+	channel := state.AlertChannel{Kind: kind, Mail: c.Mail, Server: c.Server, Password: c.Password, From: c.From}
+	if url := c.urlOf(kind); url != nil {
+		channel.URL = *url
+	}
+	return configOf(channel, c.CA)
+}
+
 // configOf returns a configuration with only the added channel c. It trusts the certificates in the file ca.
 // A kind that this release does not know gives no channel.
 func configOf(c state.AlertChannel, ca string) Config {

@@ -3,7 +3,6 @@ package alert
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"sync"
 
 	"btrmesh/internal/hint"
@@ -78,31 +77,41 @@ func (t *Teller) waiting(channel string) int {
 // status holds the results of the latest deliveries. It is safe for concurrent use.
 type status struct {
 	mu       sync.Mutex
-	last     outcomes // of the latest delivery on each channel
-	config   settings // the settings to which last applies
+	last     map[string]delivered // by channel
 	waiting  map[string]int
 	storeErr error
 	added    []state.AlertChannel // as last read
 }
 
-// record stores the result of a delivery with the settings c.
-func (s *status) record(c settings, result outcomes) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.last == nil || !s.config.equal(c) {
-		s.config = c
-		s.last = outcomes{}
-	}
-	maps.Copy(s.last, result)
+// delivered is the result of the latest delivery on a channel. It applies while the channel has the same settings.
+type delivered struct {
+	config Config
+	err    error
 }
 
-// outcomes returns a copy of the results with the settings c.
+// record stores the result of a delivery with the settings c.
+func (s *status) record(c settings, result outcomes) {
+	configs := c.byChannel()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.last == nil {
+		s.last = map[string]delivered{}
+	}
+	for name, err := range result {
+		s.last[name] = delivered{configs[name], err}
+	}
+}
+
+// outcomes returns the results that apply to the settings c.
 func (s *status) outcomes(c settings) outcomes {
+	configs := c.byChannel()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	result := outcomes{}
-	if s.config.equal(c) {
-		maps.Copy(result, s.last)
+	for name, last := range s.last {
+		if config, exists := configs[name]; exists && config == last.config {
+			result[name] = last.err
+		}
 	}
 	return result
 }
