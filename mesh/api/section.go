@@ -43,6 +43,8 @@ func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (a
 	case places.Snapshots:
 		list, err := a.svc.Snapshots.PagedFor(ctx, peer, req.Replica, req.From == 0)
 		return a.svc.View.Snapshots(list), err
+	case places.Points:
+		return a.svc.Snapshots.PointsOf(ctx, req.Replica)
 	case places.Holdings:
 		if err := a.svc.Recovery.AdmitSuccessors(ctx); err != nil { // the peer may just have joined
 			a.Log.Warn("successor not admitted", "err", err)

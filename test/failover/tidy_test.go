@@ -83,11 +83,12 @@ func TestTidy_NamesTheHistoryOfTheStandIn(t *testing.T) {
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
 		a.WantSynced()
-		tidyUp(b)
-		done := tidyUp(a)
-		lost := strings.Join(say.Texts(say.Style{}.DeletedHistory(done.History)), "\n")
-		if !strings.Contains(lost, "docs: no place that could be checked keeps its ") {
-			t.Errorf("the result names no lost period of docs: %q", lost)
+		var lost string
+		for _, m := range []*meshtest.Member{b, a} {
+			lost += strings.Join(say.Texts(say.Style{}.DeletedHistory(tidyUp(m).History)), "\n") + "\n"
+		}
+		if !strings.Contains(lost, "docs: no place keeps its ") || strings.Contains(lost, "photos") {
+			t.Errorf("only docs has changed during the failover, but the results are %q", lost)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package protect
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -138,6 +139,28 @@ func TestFullPlace_OffersNoThinningDuringAnAlarm(t *testing.T) {
 		p.a.Write("docs", meshtest.NumberedFiles(0, 20, meshtest.Blob(99, videoBytes)))
 		if failure := p.a.WantSyncFailure("not offered while an alarm is open").Error.Text(); strings.Contains(failure, "--when-full") {
 			t.Errorf("the failure offers thinning: %s", failure)
+		}
+	})
+}
+
+func TestDeleteReplica_AsksTheSourceBeforeItReportsALoss(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		_, err := a.RemovePolicy(a.Ctx(), control.RemovePolicy{Policy: "everything"})
+		a.Check(err)
+		time.Sleep(time.Minute)
+		preview := func() control.DeletedReplica {
+			would, err := b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "docs@nas-a", Dry: onlyPreview})
+			b.Check(err)
+			return would
+		}
+		if share := preview().History.Shares[0]; share.Gone != nil || share.LastCopy || len(share.Unread) > 0 {
+			a.T.Errorf("the source has the snapshot, but the preview is %+v", share)
+		}
+		a.Volume.Unmount(syscall.ENOENT)
+		would := preview()
+		isCalledLost := slices.ContainsFunc(would.Plan.Facts, func(f control.Fact) bool { return f.Name == "lost" })
+		if share := would.History.Shares[0]; share.LastCopy || len(share.Unread) != 1 || isCalledLost {
+			a.T.Errorf("the pool of the source is absent, but the preview is %+v: %v", share, would.Plan.Facts)
 		}
 	})
 }

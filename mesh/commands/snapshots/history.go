@@ -30,6 +30,7 @@ type history struct {
 // shelf is one holding of a history. It is read only once an account depends on it.
 type shelf struct {
 	loss.Holding
+	of     *history
 	route  inventory.Route // zero beside the share
 	task   *state.Task     // nil unless this appliance writes the replica
 	isRead bool
@@ -95,7 +96,7 @@ func (s *survey) historyOfTask(t state.Task) *history {
 	}
 	h := &history{name: t.Share, pool: t.PoolName, id: s.table.Of(t).ID, subvolume: t.ShareUUID}
 	h.tasks = seq.Filter(s.tasks[t.ShareUUID], func(other state.Task) bool { return other.Pool == t.Pool })
-	h.shelves = []*shelf{{Holding: loss.Holding{Place: loss.Place{Holder: s.Me, Pool: t.PoolName}, IsLocal: true}}}
+	h.shelves = []*shelf{{Holding: loss.Holding{Place: loss.Place{Holder: s.Me, Pool: t.PoolName}, IsLocal: true}, of: h}}
 	for i, own := range h.tasks {
 		route := s.Inventory.Task(own).Route()
 		wasRemoved := own.Target != s.Me && !s.Members.Has(own.Target)
@@ -137,7 +138,7 @@ func (s *survey) findHistory(c inventory.Copy, name string) *history {
 
 func (h *history) add(route inventory.Route, isFiltered bool) *shelf {
 	held := loss.Holding{Place: loss.Place{Holder: route.Target, Pool: route.Pool}, IsFiltered: isFiltered}
-	h.shelves = append(h.shelves, &shelf{Holding: held, route: route})
+	h.shelves = append(h.shelves, &shelf{Holding: held, of: h, route: route})
 	return h.shelves[len(h.shelves)-1]
 }
 
@@ -180,7 +181,7 @@ func (s *survey) account(ctx context.Context) loss.Account {
 	return loss.Of(histories...)
 }
 
-// readCopy lists a replica, with the reasons that its task's retention gives.
+// readCopy lists a shelf in another place, with the reasons that its task's retention gives.
 func (s *survey) readCopy(ctx context.Context, at *shelf) {
 	if at.isRead {
 		return
@@ -196,8 +197,8 @@ func (s *survey) readCopy(ctx context.Context, at *shelf) {
 		listing = s.onTarget(ctx, *at.task, at.task.KeepTarget)
 	case at.Holder == s.Me:
 		listing.Items, err = s.HeldFor(ctx, at.route.Source, places.Selector{Pool: at.Pool, Key: string(at.route.Key)})
-	default: // a member lists a replica only for its source
-		at.IsUnread = true
+	default:
+		s.askPoints(ctx, at)
 		return
 	}
 	if err != nil || len(listing.Gaps) > 0 {
@@ -266,7 +267,7 @@ func (at *shelf) put(s Snapshot) {
 	isOwners := func(p model.Pin) bool { return p.Kind == model.PinManual }
 	at.Points = append(at.Points, loss.Point{
 		Origin: s.Origin, Name: s.Name, Taken: s.Taken, IsPinned: slices.ContainsFunc(held.Pins, isOwners),
-		IsIntact: held.Problem == "" && cmp.Or(held.Condition, model.Intact) == model.Intact,
+		IsIntact: held.Problem == "" && cmp.Or(held.Condition, model.Intact) == model.Intact, State: s.state, Repeats: s.repeats,
 	})
 	at.keptBy = append(at.keptBy, held.KeptBy)
 }

@@ -29,6 +29,8 @@ type Snapshot struct {
 	Taken   time.Time      `json:"taken_at"`
 	Changes *btrfs.Changes `json:"changes"` // since the snapshot taken before it; nil if unknown
 	Copies  []Copy         `json:"copies"`
+
+	state, repeats model.Point // see loss.Point; zero on another appliance
 }
 
 // Copy is a snapshot in one pool.

@@ -93,7 +93,7 @@ func (svc *Service) describe(pool *pools.Pool, s Subject, item catalog.Item) Sna
 	for _, alarm := range alarmsOf(item) {
 		held.Alarm = alarm.Kind
 	}
-	described := Snapshot{Name: item.Name, Origin: item.Origin, Taken: item.Taken}
+	described := Snapshot{Name: item.Name, Origin: item.Origin, Taken: item.Taken, state: item.Point(), repeats: item.Provenance.Repeats}
 	if r := s.Replica; r != nil {
 		held.Replica = r.Address
 	}

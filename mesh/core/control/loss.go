@@ -22,7 +22,7 @@ type ShareHistory struct {
 	Unread []string `json:"unread,omitempty"` // APPLIANCE:POOL
 	// Filtered has the deleted snapshots that remain only in vaults that ignore files.
 	Filtered *Period `json:"filtered,omitempty"`
-	// LastCopy means that no readable place keeps any snapshot of the share.
+	// LastCopy means that all places were read, and none keeps any snapshot of the share.
 	LastCopy bool     `json:"last_copy,omitempty"`
 	Pins     []string `json:"pins,omitempty"` // the pinned snapshots among Gone
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/setting"
@@ -49,6 +50,9 @@ type Point struct {
 	IsIntact bool
 	IsPinned bool
 	Goes     bool // the command deletes it, now or by a setting
+
+	// State is its position in the history of its subvolume, and Repeats is model.Provenance.Repeats. Either may be unknown.
+	State, Repeats model.Point
 }
 
 // Change is the effect of a command on the settings of a task.
@@ -80,7 +84,7 @@ type Share struct {
 	Gone     Period  // the deleted states that no readable place keeps
 	Filtered Period  // those that remain only in places that ignore files
 	Unread   []Place // they may have some of these states
-	LastCopy bool    // no readable place keeps any state
+	LastCopy bool    // all places were read, and none keeps any state
 	Pins     []Point // the pinned ones among Gone
 }
 
@@ -113,7 +117,7 @@ func shareOf(h History) Share {
 		}
 		for _, p := range held.Points {
 			switch {
-			case left.whole[p.Origin] || counted[p.Origin]:
+			case left.hasFilesOf(p) || counted[p.Origin]:
 				continue
 			case !left.filtered[p.Origin]:
 				share.Gone = append(share.Gone, p)
@@ -132,7 +136,7 @@ func shareOf(h History) Share {
 	slices.SortStableFunc(share.Gone, byTime)
 	slices.SortStableFunc(share.Filtered, byTime)
 	share.Unread = left.unread
-	share.LastCopy = len(left.whole)+len(left.filtered) == 0
+	share.LastCopy = len(left.whole)+len(left.filtered)+len(left.unread) == 0
 	share.Pins = seq.Filter(share.Gone, func(p Point) bool { return left.pinned[p.Origin] })
 	return share
 }
@@ -142,10 +146,23 @@ type remainder struct {
 	whole, filtered map[btrfs.UUID]bool
 	pinned          map[btrfs.UUID]bool // anywhere, before the command
 	unread          []Place
+
+	states, repeated map[model.Point]bool // of the whole points
+}
+
+// hasFilesOf reports whether p remains, or another snapshot with the same files. A failover and a failback each take a new
+// snapshot of a share, even if it has not changed.
+func (r remainder) hasFilesOf(p Point) bool {
+	repeatsOne := p.Repeats.Sequence != 0 && (r.states[p.Repeats] || r.repeated[p.Repeats])
+	isRepeated := p.State.Sequence != 0 && r.repeated[p.State]
+	return r.whole[p.Origin] || repeatsOne || isRepeated
 }
 
 func remainderOf(h History) remainder {
-	r := remainder{whole: map[btrfs.UUID]bool{}, filtered: map[btrfs.UUID]bool{}, pinned: map[btrfs.UUID]bool{}}
+	r := remainder{
+		whole: map[btrfs.UUID]bool{}, filtered: map[btrfs.UUID]bool{}, pinned: map[btrfs.UUID]bool{},
+		states: map[model.Point]bool{}, repeated: map[model.Point]bool{},
+	}
 	for _, held := range h.Holdings {
 		if held.IsUnread && !slices.Contains(r.unread, held.Place) {
 			r.unread = append(r.unread, held.Place)
@@ -158,6 +175,8 @@ func remainderOf(h History) remainder {
 				r.filtered[p.Origin] = true
 			default:
 				r.whole[p.Origin] = true
+				r.states[p.State] = true
+				r.repeated[p.Repeats] = true
 			}
 		}
 	}

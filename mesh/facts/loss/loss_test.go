@@ -40,6 +40,7 @@ func TestOf_FindsTheStatesThatNoPlaceKeeps(t *testing.T) {
 		{name: "the other copy is damaged", usb: "a- b", other: "a! b", gone: "a"},
 		{name: "an unread place is not empty", usb: "a- b", other: "?", gone: "a", unread: 1},
 		{name: "only a filtered copy remains", usb: "a- b", vault: "a b", filtered: "a"},
+		{name: "an unread place may have a copy", usb: "a- b-", other: "?", gone: "ab", unread: 1},
 		{name: "last copy with a pin", usb: "a-* b-", gone: "ab", pins: "a", isLastCopy: true},
 	} {
 		history := History{Holdings: []Holding{holdingOf("usb", c.usb), holdingOf("other", c.other), holdingOf("vault", c.vault)}}

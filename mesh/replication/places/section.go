@@ -33,6 +33,7 @@ const (
 	Replicas  Section = "replicas"  // control.Replica
 	Checks    Section = "checks"    // control.Check, those that concern the caller
 	Snapshots Section = "snapshots" // control.Snapshot, of one of the caller's replicas
+	Points    Section = "points"    // snapshots.Point, of any replica or share
 	Holdings  Section = "holdings"  // Replica, those that the caller may read
 	Records   Section = "records"   // Record, of one of those
 	Size      Section = "size"      // int64, the bytes in one snapshot of those
@@ -51,14 +52,18 @@ type Request struct {
 	Brief bool `json:"brief,omitempty"`
 }
 
-// Selector selects the replica for the sections Snapshots, Records and Size.
+// Selector selects the replica for the sections Snapshots, Points, Records and Size.
 type Selector struct {
 	Pool   string   `json:"pool"`
 	Key    string   `json:"key"`
 	Keep   string   `json:"keep,omitempty"`  // the policy to evaluate instead of the current one
-	Source certs.ID `json:"source,omitzero"` // only for Records and Size
+	Source certs.ID `json:"source,omitzero"` // not for Snapshots
 
 	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // its origin; only for Size
+
+	// Without a Key, Points lists the snapshots beside the share that has this ID or subvolume.
+	ShareID   btrfs.UUID `json:"share_id,omitzero"`
+	Subvolume btrfs.UUID `json:"subvolume,omitzero"`
 }
 
 // Page is the JSON body of the answer.
@@ -85,7 +90,7 @@ const (
 )
 
 func (s Section) limits() (pages, items int) {
-	if s == Holdings || s == Records || s == Snapshots {
+	if s == Holdings || s == Records || s == Snapshots || s == Points {
 		return maxRestorePages, maxRestoreItems
 	}
 	return MaxPages, MaxItems

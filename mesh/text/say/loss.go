@@ -61,7 +61,11 @@ func (s Style) lostPeriods(h *control.HistoryChange, name, verb string) (facts [
 			periods[share.Share] = *share.Gone
 		}
 		if text := s.lostSentences(share, verb); text != "" && !isToldWithWhole {
-			facts = append(facts, control.Fact{Name: name, Text: share.Share + ": " + text})
+			fact := control.Fact{Name: name, Text: share.Share + ": " + text}
+			if verb == noPlaceKeeps && len(share.Unread) > 0 {
+				fact.Name = "unknown"
+			}
+			facts = append(facts, fact)
 		}
 	}
 	const maxShares = 2 * maxHistoryLines

@@ -1,6 +1,7 @@
 package ownersim
 
 import (
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -131,9 +132,15 @@ func (p promise) deletes(v volume) bool {
 func (s *sim) checkGone(p promise, snapshots volumes) {
 	for family, change := range p.shares {
 		gone := map[btrfs.UUID]bool{}
+		unique := map[btrfs.UUID]bool{} // of those, the ones whose files no other snapshot of the share repeats
+		remaining := filter(snapshots, func(v volume) bool { return !p.deletes(v) })
 		for _, v := range filter(p.deleted, func(v volume) bool { return v.family == family }) {
-			if !slices.ContainsFunc(snapshots, func(other volume) bool { return other.Origin() == v.Origin() && !p.deletes(other) }) {
-				gone[v.Origin()] = true
+			if slices.ContainsFunc(remaining, func(other volume) bool { return other.Origin() == v.Origin() }) {
+				continue
+			}
+			gone[v.Origin()] = true
+			if !slices.ContainsFunc(remaining, func(other volume) bool { return other.family == family && maps.Equal(other.Files, v.Files) }) {
+				unique[v.Origin()] = true
 			}
 		}
 		announced := 0
@@ -141,7 +148,7 @@ func (s *sim) checkGone(p promise, snapshots volumes) {
 			announced = int(change.Gone.Snapshots)
 			s.Tally.add("checked: lost period")
 		}
-		if announced < len(gone) || (announced > len(gone) && len(change.Unread) == 0) {
+		if announced < len(unique) || (announced > len(gone) && len(change.Unread) == 0) {
 			s.fail("%d states of %q go, but the preview announces %d: %+v", len(gone), change.Share, announced, change)
 		}
 	}
