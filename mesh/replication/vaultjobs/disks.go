@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/vault/backend"
 )
 
 // Inspect calls ondisk.Inspect with the keys of this appliance. It fails if the file system hangs.
@@ -105,14 +106,28 @@ func (svc *Service) ProbeDirectories(ctx context.Context) {
 	}
 }
 
-// Refresh is like vaultpool.Set.Refresh, and also finds the vaults whose disks have new mount points.
+// Refresh calls vaultpool.Refresh, but lets untouched disks sleep. It also finds the vaults whose disks have new mount points.
 func (svc *Service) Refresh(ctx context.Context) {
-	svc.Vaults.Refresh(ctx)
+	vaultpool.Refresh(ctx, seq.Filter(svc.Vaults.All(), func(v *vaultpool.Vault) bool { return !svc.isUntouched(v) }))
 	for _, v := range svc.Vaults.All() {
 		if moved := svc.follow(ctx, v); moved != nil {
 			moved.ProbeBriefly(ctx)
 		}
 	}
+}
+
+// isUntouched reports whether v is on an idle disk that has as much free space as at its last probe. The kernel knows
+// that figure without reading the disk, and deleting any part of the vault changes it.
+func (svc *Service) isUntouched(v *vaultpool.Vault) bool {
+	disk, isIdle := svc.diskOf(v)
+	if !isIdle {
+		return false
+	}
+	isSame, hasAnswered := stall.Try(svc.Pools.Mounts.At(disk.Path), func() bool {
+		free, _, err := backend.SpaceAt(disk.Path)
+		return err == nil && free == v.Status().Space.Free
+	})
+	return isSame && hasAnswered
 }
 
 // follow looks for a missing vault on the mounted disks, and returns it at its new location, or nil. It passes over

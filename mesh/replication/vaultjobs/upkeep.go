@@ -141,18 +141,26 @@ func (svc *Service) tend(ctx context.Context, v *vaultpool.Vault) {
 
 // probeIfDue asks the storage of v if its last answer may be out of date.
 func (svc *Service) probeIfDue(ctx context.Context, v *vaultpool.Vault) {
-	at := v.State().Location
-	disk := localDiskUnder(svc.mounted(), at)
-	isSameDisk := disk.Path != "" && disk == svc.careOf(v).probedDisk && !v.Status().IsAutomounted
-	isSettled := v.Status().Problem == nil || v.IsDisplaced()
-	if isProbeDue(at, v.Status(), isSameDisk && isSettled) {
+	disk, isIdle := svc.diskOf(v)
+	if isProbeDue(v.State().Location, v.Status(), isIdle) {
 		svc.changeCare(v, func(c *care) { c.probedDisk = disk })
 		v.Probe(ctx)
 	}
 }
 
-// isProbeDue decides whether to probe a vault. isOnIdleDisk means that the last probe got a clear answer from a local
-// disk, which has stayed mounted since.
+// diskOf returns the local disk that has v, or zero. isIdle means that the last probe got a clear answer from that disk,
+// which has stayed mounted and unused since. The first probe after a use reads and writes the disk, so it must
+// come while that still spins.
+func (svc *Service) diskOf(v *vaultpool.Vault) (disk btrfs.FileSystem, isIdle bool) {
+	disk = localDiskUnder(svc.mounted(), v.State().Location)
+	status := v.Status()
+	isSameDisk := disk.Path != "" && disk == svc.careOf(v).probedDisk && !status.IsAutomounted
+	isSettled := status.Problem == nil || v.IsDisplaced()
+	wasUsed := status.UsedAt.After(status.ProbedAt) || status.IsQuestioned()
+	return disk, isSameDisk && isSettled && !wasUsed
+}
+
+// isProbeDue decides whether to probe a vault. See diskOf for isOnIdleDisk.
 func isProbeDue(at vaultpool.Location, status vaultpool.Status, isOnIdleDisk bool) bool {
 	since := time.Since(status.ProbedAt)
 	switch {

@@ -63,10 +63,10 @@ func (v *Vault) ProbeBriefly(ctx context.Context) {
 	}
 }
 
-// Refresh probes the vaults that have not answered lately, for a user who asks about them. It takes at most stall.Brief.
-func (s *Set) Refresh(ctx context.Context) {
+// Refresh probes those of some vaults that have not answered lately, for a user who asks about them. It takes at most stall.Brief.
+func Refresh(ctx context.Context, vaults []*Vault) {
 	var all sync.WaitGroup
-	for _, v := range s.All() {
+	for _, v := range vaults {
 		switch status := v.Status(); {
 		case time.Since(status.ProbedAt) <= doubtAfter:
 		case status.Problem != nil:

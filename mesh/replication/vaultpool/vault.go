@@ -62,6 +62,7 @@ type Vault struct {
 // Status is the condition of a vault's storage, as far as this process has seen it.
 type Status struct {
 	ProbedAt    time.Time
+	UsedAt      time.Time // when the last session ended
 	AskedAt     time.Time // since when a probe waits for the first answer; zero if none does
 	Problem     error     // why it cannot be used; nil if it can
 	Sessions    int       // that are in progress
@@ -238,7 +239,10 @@ func (v *Vault) close() error {
 // use calls do with the repository. It notes a failure of the storage, and returns an error for users.
 func (v *Vault) use(ctx context.Context, do func(*repo.Repository) error) error {
 	v.changeStatus(func(s *Status) { s.Sessions++ })
-	defer v.changeStatus(func(s *Status) { s.Sessions-- })
+	defer v.changeStatus(func(s *Status) {
+		s.Sessions--
+		s.UsedAt = time.Now()
+	})
 	defer every(doubtAfter, func() { v.startProbe(ctx) })() // a session retries for minutes before it reports an outage
 	r, err := v.open(ctx)
 	if err == nil {
