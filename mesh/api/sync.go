@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -71,6 +72,9 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	}
 
 	a.svc.VaultJobs.RetryOutages(ctx, enabled...)
+	a.Peers.TryOffline(ctx, seq.Filter(a.Peers.Others(), func(m certs.Member) bool { // a run would not try one that may sleep
+		return slices.ContainsFunc(enabled, func(t state.Task) bool { return t.Target == m.ID && t.MaySleep() })
+	}))
 	if slices.ContainsFunc(enabled, state.Task.MayBeAway) { // a disk may just have been swapped
 		a.Engine.Pools.Decide()
 		a.svc.VaultJobs.ProbeDirectories(ctx)

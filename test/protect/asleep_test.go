@@ -63,6 +63,17 @@ func TestSleepingNAS_IsCalmUntilOverdue(t *testing.T) {
 	})
 }
 
+func TestSleepingNAS_IsTriedByASync(t *testing.T) {
+	withSleeper(t, sleepsFor(time.Hour), func(m *meshtest.AlertMesh) {
+		m.Silence(m.B, true)
+		m.A.Write("photos", map[string]string{"note": "second"})
+		time.Sleep(time.Minute)
+		m.Silence(m.B, false)
+		m.A.WantSynced()
+		m.B.WantFile(m.B.NewestPath("photos@nas-a"), "note", "second")
+	})
+}
+
 //test:full
 func TestSleepingNAS_MayBeSwitchedOffDuringARun(t *testing.T) {
 	for name, switchOff := range map[string]func(*meshtest.AlertMesh){

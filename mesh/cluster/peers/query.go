@@ -36,6 +36,39 @@ func (s *Set) AskMembers(ctx context.Context, list []certs.Member) {
 	_ = g.Wait() // the goroutines return no errors
 }
 
+// TryOffline dials those of some members that count as offline, and updates the views of the ones that answer. A view
+// otherwise lags behind the connection. It blocks for up to AskTimeout.
+func (s *Set) TryOffline(ctx context.Context, list []certs.Member) {
+	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
+	defer cancel()
+	var g errgroup.Group
+	g.SetLimit(SurveyWidth)
+	for _, m := range list {
+		if s.Get(m.ID).Online {
+			continue
+		}
+		g.Go(func() error {
+			s.try(ctx, m)
+			return nil
+		})
+	}
+	_ = g.Wait() // the goroutines return no errors
+}
+
+func (s *Set) try(ctx context.Context, m certs.Member) {
+	if _, err := s.Net.Ping(ctx, m.ID); err != nil {
+		s.Log.Debug("offline peer did not answer", "peer", m.Name, "err", err)
+		return
+	}
+	link, isLinked := s.Net.LinkTo(m.ID)
+	if !isLinked {
+		return
+	}
+	found := signs{link: &link, answers: s.Gossip.Answering()[m.ID], isStarved: s.IsStarved()}
+	before, view := s.Change(m.ID, func(v *View) { v.poll(found, time.Now(), wallclock.Read(s.Now)) })
+	s.reportPeer(m, before, view)
+}
+
 // refreshInfo queries a peer and updates its view.
 func (s *Set) refreshInfo(ctx context.Context, m certs.Member) {
 	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
