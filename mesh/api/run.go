@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/runs"
@@ -182,6 +184,19 @@ func (a *API) localHistory(req control.HistoryRequest) ([]control.Run, error) {
 	of.Task = ""
 	of.Share = req.Task
 	return a.recorded(req, of)
+}
+
+// IncomingRuns lists the transfers from other appliances that are under way, oldest first. A first copy has no replica yet.
+func (a *API) IncomingRuns() (list []control.Run) {
+	for _, run := range a.Engine.Runs.All() {
+		rec := run.Record()
+		isRestore := strings.HasPrefix(rec.Task, contact.RestoreTaskPrefix) // its operation shows the progress
+		if rec.Side == state.Receive && rec.Peer != a.Me && run.Recorded() && !rec.State.Final() && !isRestore {
+			list = append(list, a.svc.View.Run(rec))
+		}
+	}
+	slices.SortFunc(list, func(x, y control.Run) int { return cmp.Or(x.Started.Compare(y.Started), cmp.Compare(x.Task, y.Task)) })
+	return list
 }
 
 // The default and maximum number of runs in a history listing.

@@ -65,7 +65,7 @@ func (s *Server) activity(r *http.Request) (any, error) {
 	l := s.locale()
 	shown.Charts = l.totalsCharts(shown.Range, totals)
 	running, waiting := l.workOfTasks(tasks)
-	running = append(running, l.incomingWork(s.API.Name(), replicas, s.API.Operations())...)
+	running = append(running, l.incomingWork(s.API.IncomingRuns(), s.API.Operations())...)
 	shown.Running = int64(len(running))
 	shown.Waiting = int64(len(waiting))
 	shown.Work = slices.Concat(running, waiting)[:min(len(running)+len(waiting), listedWork)]
@@ -99,14 +99,11 @@ func (l locale) workOfTasks(tasks []control.Task) (running, waiting []activeWork
 }
 
 // incomingWork lists the runs from other appliances, and operations such as verifications.
-func (l locale) incomingWork(self string, replicas []control.Replica, operations []control.Operation) (work []activeWork) {
-	for _, r := range replicas {
-		if r.Progress != nil && r.Source != self {
-			work = append(work, activeWork{
-				Tone: busy, Text: "Receiving " + r.Share + " from " + r.Source, Note: l.RunAdvance(*r.Progress),
-				URL: replicaURL(r.Address), Progress: r.Progress,
-			})
-		}
+func (l locale) incomingWork(runs []control.Run, operations []control.Operation) (work []activeWork) {
+	for _, r := range runs {
+		work = append(work, activeWork{
+			Tone: busy, Text: "Receiving " + r.Share + " from " + r.Peer, Note: l.RunAdvance(r), URL: runURL(r), Progress: &r,
+		})
 	}
 	for _, o := range operations {
 		if o.EndedAt.IsZero() {

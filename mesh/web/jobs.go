@@ -30,12 +30,14 @@ type job struct {
 	Resumes     bool   // the daemon finishes it after a restart, and repeating it would undo later work
 	Form        string // URL of the form that repeats it; empty if it resumes
 	Started     time.Time
+	isSync      bool
 
 	cancel    context.CancelCauseFunc
 	bytes     atomic.Int64
 	result    atomic.Pointer[jobResult]
-	wasShown  atomic.Bool                       // a page has been loaded with its result
-	operation atomic.Pointer[control.Operation] // that it follows
+	wasShown  atomic.Bool                        // a page has been loaded with its result
+	operation atomic.Pointer[control.Operation]  // that it follows
+	uncopied  atomic.Pointer[[]control.SyncCopy] // what a failed sync has left
 }
 
 type jobResult struct {

@@ -5,8 +5,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
 )
@@ -37,6 +40,7 @@ func (s *Server) syncShares(r *http.Request) (*form.Form, error) {
 			return form.Outcome{}, err
 		}
 		if last.Error != nil {
+			j.uncopied.Store(new(seq.Filter(last.Copies, func(c control.SyncCopy) bool { return c.Error != nil })))
 			return form.Outcome{}, last.Error
 		}
 		result := form.Outcome{Notice: "Everything was copied", Hints: slices.Concat(hint.Texts(last.Warnings...), last.Next), IsWarning: len(last.Warnings) > 0}
@@ -54,9 +58,48 @@ func (s *Server) syncShares(r *http.Request) (*form.Form, error) {
 	return &form.Form{
 		Title: "Sync " + which, Button: "Sync now", Intro: []string{"This copies the latest changes of " + which + " now."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
-			return s.jobs.runAs(ctx, &job{Title: "Syncing " + which}, work)
+			s.jobs.closeFailedSyncs(func(*job) bool { return true })
+			return s.jobs.runAs(ctx, &job{Title: "Syncing " + which, isSync: true}, work)
 		},
 	}, nil
+}
+
+// closeFailedSyncs closes the messages of the failed syncs that isOver accepts.
+func (js *jobs) closeFailedSyncs(isOver func(*job) bool) {
+	for _, j := range js.list() {
+		if result := j.Result(); j.isSync && result != nil && result.Error != nil && isOver(j) {
+			js.close(j.ID)
+		}
+	}
+}
+
+// closeOutdatedSyncs closes the message of a failed sync once its copies have caught up, or a later sync has begun.
+func (s *Server) closeOutdatedSyncs(ctx context.Context) {
+	s.jobs.closeFailedSyncs(func(j *job) bool {
+		if slices.ContainsFunc(s.jobs.list(), func(other *job) bool { return other.isSync && other.Started.After(j.Started) }) {
+			return true
+		}
+		uncopied := j.uncopied.Load()
+		if uncopied == nil {
+			return false
+		}
+		tasks, err := s.API.Tasks(ctx, control.TasksRequest{})
+		if err != nil {
+			s.Log.Warn("tasks not read", "err", err)
+			return false
+		}
+		age := s.API.Now().Sub(j.Started)
+		return !slices.ContainsFunc(*uncopied, func(c control.SyncCopy) bool { return isStillUncopied(c, tasks, age) })
+	})
+}
+
+// isStillUncopied reports whether a copy that failed in a sync of that age is still wanted, and older than the sync.
+func isStillUncopied(c control.SyncCopy, tasks []control.Task, age time.Duration) bool {
+	isCurrent := func(t control.Task) bool { return t.LagSeconds != nil && quantity.Seconds(*t.LagSeconds) < age }
+	if c.Task == "" { // the share had no place
+		return !slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Share == c.Share && !t.LocalOnly && isCurrent(t) })
+	}
+	return slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Name == c.Task && t.Enabled && !isCurrent(t) })
 }
 
 func (s *Server) hasUrgentProblem() bool {

@@ -120,6 +120,7 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	}
 	_, isOpen := w.(*buffer)
 	if p.Tab != "" {
+		s.closeOutdatedSyncs(r.Context())
 		p.Jobs = s.jobs.list()
 		if isAbandoned := r.Context().Err() != nil; !isOpen && !isAbandoned {
 			p.Outcome = sessionOf(r.Context()).Data.outcome.Swap(nil)
