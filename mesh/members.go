@@ -101,6 +101,7 @@ func (n *Node) expel(id certs.ID, name, why string) {
 	n.net.Disconnect(id, wire.CodeRemoved, why)
 	n.peers.Forget(id)
 	n.api.Memory.Forget(id)
+	n.services.Target.ForgetSource(id)
 	if stopped > 0 {
 		n.log.Info("runs stopped", "peer", name, "runs", stopped)
 	}

@@ -72,7 +72,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.atOnceAndPeriodic(time.Minute, "guard", n.services.Guard.CatchUp),
 		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs), n.services.Space.ServeRecent, n.services.Space.ServeReliefs,
 		n.periodic(traffic.FlushInterval, "totals", n.services.Traffic.Flush), n.services.Progress.Run,
-		n.atOnceAndPeriodic(time.Hour, "history", n.trimHistory),
+		n.atOnceAndPeriodic(time.Hour, "history", n.trimHistory), n.services.Target.ExpireUnfinished,
 	} {
 		g.Go(func() error { return part(ctx) })
 	}

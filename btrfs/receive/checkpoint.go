@@ -14,7 +14,7 @@ import (
 	"btrmesh/internal/machine/rockstor"
 )
 
-// checkpointAge is how long Sweep keeps an unused checkpoint.
+// checkpointAge is how long an unused checkpoint is kept.
 const checkpointAge = 7 * 24 * time.Hour
 
 // Checkpoint is a point from which an interrupted receive can resume. It is stored as a

@@ -174,3 +174,21 @@ func TestSweep_KeepsCheckpointForAWeek(t *testing.T) {
 	}
 	s.wantEmpty(t)
 }
+
+func TestUnfinished_ListsAndDiscardsACheckpoint(t *testing.T) {
+	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
+	s.tree(t, 1)
+	snap := s.snapshot(t)
+	stream := s.send(t, formatV1, snap, btrfs.Snapshot{})
+	s.receiveCut(t, s.spec(snap, btrfs.Snapshot{}), stream, len(stream)/2)
+	all, err := s.target.Unfinished(t.Context())
+	must(t, err)
+	if len(all) != 1 || all[0] != receive.NewUnfinished(s.id, shareName, s.checkpoint(t, snap)) || all[0].ID == 0 {
+		t.Fatalf("the unfinished copies are %+v", all)
+	}
+	if !all[0].IsOf(shareName) || all[0].IsOf("other") {
+		t.Error("the checkpoint does not know its share")
+	}
+	must(t, s.target.DiscardUnfinished(t.Context(), all[0]))
+	s.wantEmpty(t)
+}

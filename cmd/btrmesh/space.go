@@ -64,7 +64,7 @@ func runSpace(s *session) error {
 		return err
 	}
 	if s.json || !s.out.terminal || len(a.Value) == 0 { // a script must not wait for a walk
-		return s.list(a.Head, a.Raw, s.spaceTable(a.Value), "No pools found.")
+		return s.list(a.Head, a.Raw, s.spaceTable(a.Value), "No pool has a share or a copy.")
 	}
 	if err := s.showPlaces(a.Value); err != nil {
 		return err

@@ -76,6 +76,7 @@ var holdWords = map[string]string{
 	"live": "current files", "other_subvolume": "snapshots of other tools", "newest": "the newest restore point",
 	"pinned": "pinned restore points", "before_rollback": "the state before a rollback", "guard": "the state before a mass change",
 	"protected": "restore points in use", "unsent": "restore points not yet copied", "retention": "older restore points",
+	"checkpoint": "an interrupted transfer",
 }
 
 // KeptAs lists what the data of a share or copy consists of.
@@ -85,6 +86,9 @@ func (l locale) KeptAs(use control.SpaceUse) (parts []string) {
 	}
 	if use.SharedBytes > 0 {
 		parts = append(parts, "Also uses "+l.Amount(use.SharedBytes)+" that is counted for others")
+	}
+	if !use.ExpiresAt.IsZero() {
+		parts = append(parts, "Deleted on "+l.Date(use.ExpiresAt)+", unless its transfer resumes")
 	}
 	return parts
 }

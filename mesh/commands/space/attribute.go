@@ -151,7 +151,9 @@ func (t *tally) options() []Option {
 
 func (t *tally) holding() Holding {
 	h := t.Holding
-	h.Snapshots = len(t.snapshots)
+	if h.Kind != Unfinished {
+		h.Snapshots = len(t.snapshots)
+	}
 	h.Bytes = t.bytes()
 	h.Shared = t.shared
 	h.Options = t.options()

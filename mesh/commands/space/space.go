@@ -93,7 +93,8 @@ const (
 	ReadOnlyShare Kind = "read_only_share" // left by a handover or failback
 	DeletedShare  Kind = "deleted_share"   // only its snapshots remain
 	Replica       Kind = "replica"
-	Relay         Kind = "relay" // the snapshots that a task forwards
+	Relay         Kind = "relay"           // the snapshots that a task forwards
+	Unfinished    Kind = "unfinished_copy" // the checkpoint of an interrupted transfer
 )
 
 // Holding is a share with its local snapshots, or a replica.
@@ -107,6 +108,8 @@ type Holding struct {
 	Shared    uint64   `json:"shared"` // data that it refers to, but that counts for another holding
 	Held      []Held   `json:"held"`
 	Options   []Option `json:"options"` // least destructive first
+
+	Expires time.Time `json:"expires,omitzero"` // of an Unfinished one
 }
 
 // Reason says why data is kept.
@@ -123,10 +126,11 @@ const (
 	Protected      Reason = "protected" // mounted, being read, or with work that a restore left out
 	Unsent         Reason = "unsent"
 	Retention      Reason = "retention"
+	Checkpoint     Reason = "checkpoint"
 )
 
 // reasons ranks the reasons. Data counts for the first that applies.
-var reasons = []Reason{Live, OtherSubvolume, Newest, Pinned, BeforeRollback, Guard, Protected, Unsent, Retention}
+var reasons = []Reason{Live, OtherSubvolume, Newest, Pinned, BeforeRollback, Guard, Protected, Unsent, Retention, Checkpoint}
 
 // Held is the data that one reason keeps.
 type Held struct {

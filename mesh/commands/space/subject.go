@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
@@ -51,7 +52,39 @@ func (svc *Service) subjects(ctx context.Context, disk *pools.Pool) ([]subject, 
 	if err != nil {
 		return nil, err
 	}
-	return append(shares, replicas...), nil
+	unfinished, err := svc.unfinishedSubjects(ctx, disk)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(shares, replicas, unfinished), nil
+}
+
+// unfinishedSubjects lists the interrupted transfers. Only the history of runs has the names of their shares.
+func (svc *Service) unfinishedSubjects(ctx context.Context, disk *pools.Pool) ([]subject, error) {
+	all, err := disk.ListUnfinished(ctx)
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	lastRuns, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Run, error) {
+		return tx.Runs(state.RunFilter{Side: state.Receive, Limit: 1, Each: true})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read runs: %w", err)
+	}
+	var subjects []subject
+	for _, u := range all {
+		holding := Holding{Kind: Unfinished, Share: "unknown", Expires: u.Expires()}
+		if i := slices.IndexFunc(lastRuns, func(r state.Run) bool { return u.IsOf(r.Share) }); i >= 0 {
+			holding.Share = lastRuns[i].Share
+		}
+		holding.Name = holding.Share
+		if source, err := certs.ParseID(u.Source); err == nil {
+			holding.Source = source
+			holding.Name += "@" + svc.Peers.NameOf(source)
+		}
+		subjects = append(subjects, subject{Holding: holding, snapshots: []snapshot{{id: u.ID, reason: Checkpoint}}})
+	}
+	return subjects, nil
 }
 
 func everything(catalog.Entry) bool { return true }

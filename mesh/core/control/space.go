@@ -59,6 +59,8 @@ type SpaceUse struct {
 	Options     []SpaceOption `json:"options"` // least destructive first
 
 	PartOf string `json:"-"` // see Protection
+
+	ExpiresAt time.Time `json:"expires_at,omitzero"` // of an unfinished copy, unless a run resumes it
 }
 
 // NewestBytes returns the part of UsedBytes that the newest snapshot holds.
@@ -73,8 +75,9 @@ func (u SpaceUse) NewestBytes() int64 {
 
 // Some of the kinds of a SpaceUse.
 const (
-	UseShare   = "share"
-	UseReplica = "replica"
+	UseShare      = "share"
+	UseReplica    = "replica"
+	UseUnfinished = "unfinished_copy"
 )
 
 // Some of the actions of a SpaceOption.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
 )
 
 // Inside calls [btrfs.Pool.Inside].
@@ -27,4 +28,9 @@ func (p *Pool) DiscardShare(ctx context.Context, tree []btrfs.Share) error {
 		return errors.ErrUnsupported
 	}
 	return target.DiscardShare(ctx, tree)
+}
+
+// ListUnfinished calls Unfinished, and fails like any other listing if the disk hangs.
+func (p *Pool) ListUnfinished(ctx context.Context) ([]receive.Unfinished, error) {
+	return Read(p, func() ([]receive.Unfinished, error) { return p.Unfinished(ctx) })
 }

@@ -53,9 +53,11 @@ type Replicas interface {
 	Sweep(ctx context.Context) ([]string, error)
 }
 
-// Checkpoints lists the resume points of interrupted receives.
+// Checkpoints manages the resume points of interrupted receives.
 type Checkpoints interface {
 	Checkpoints(ctx context.Context, source, share string) ([]receive.Checkpoint, error)
+	Unfinished(ctx context.Context) ([]receive.Unfinished, error)
+	DiscardUnfinished(ctx context.Context, u receive.Unfinished) error
 }
 
 // Opened is the handle of an open pool.

@@ -57,10 +57,13 @@ type Service struct {
 	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruningOf has left to a run in progress
 
 	thinTurns operation.Turns // by pool
+
+	leftSources sync.Map // the keys are the certs.IDs from ForgetSource
+	sourceLeft  chan struct{}
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d} }
+func New(d Deps) *Service { return &Service{Deps: d, sourceLeft: make(chan struct{}, 1)} }
 
 // Expected is the set of replicas that restores are waiting for. Their sources
 // may write them without a grant. The zero value is empty.

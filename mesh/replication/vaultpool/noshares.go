@@ -42,6 +42,10 @@ func (noShares) Checkpoints(context.Context, string, string) ([]receive.Checkpoi
 	return nil, nil
 }
 
+func (noShares) Unfinished(context.Context) ([]receive.Unfinished, error) { return nil, nil }
+
+func (n noShares) DiscardUnfinished(context.Context, receive.Unfinished) error { return n.refuse() }
+
 func (n noShares) Freeze(context.Context, btrfs.Share) error { return n.refuse() }
 
 func (n noShares) Thaw(context.Context, btrfs.Share) error { return n.refuse() }

@@ -36,7 +36,7 @@ func (svc *Service) PoolSpace(p space.Pool, now time.Time) control.PoolSpace {
 func (svc *Service) SpaceUse(h space.Holding) control.SpaceUse {
 	use := control.SpaceUse{
 		Name: h.Name, Kind: string(h.Kind), Snapshots: int64(h.Snapshots), UsedBytes: int64(h.Bytes), SharedBytes: int64(h.Shared),
-		HeldBy: []control.SpaceHold{}, Options: []control.SpaceOption{},
+		HeldBy: []control.SpaceHold{}, Options: []control.SpaceOption{}, ExpiresAt: h.Expires,
 	}
 	for _, held := range h.Held {
 		use.HeldBy = append(use.HeldBy, control.SpaceHold{Reason: string(held.Reason), Bytes: int64(held.Bytes)})

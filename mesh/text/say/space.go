@@ -10,7 +10,7 @@ import (
 
 // spaceWords translates the kinds and reasons in a control.SpaceUse.
 var spaceWords = map[string]string{
-	"read_only_share": "read-only share", "deleted_share": "deleted share",
+	"read_only_share": "read-only share", "deleted_share": "deleted share", "unfinished_copy": "unfinished copy",
 	"live": "live data", "other_subvolume": "other subvolumes", "newest": "newest snapshot", "pinned": "pins",
 	"before_rollback": "state before a rollback", "guard": "guard pins", "protected": "protected snapshots",
 	"unsent": "unsent snapshots", "retention": "retention rules",
@@ -30,6 +30,9 @@ func (s Style) HeldBy(use control.SpaceUse) string {
 	}
 	if use.SharedBytes > 0 {
 		parts = append(parts, "shares "+s.Estimate(use.SharedBytes)+" with others")
+	}
+	if !use.ExpiresAt.IsZero() {
+		parts = append(parts, "expires "+s.Day(use.ExpiresAt))
 	}
 	return strings.Join(parts, ", ")
 }

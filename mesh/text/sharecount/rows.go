@@ -55,7 +55,7 @@ func OfRun(row control.Run) Subvolume {
 // OfUse describes a use of a pool. The Pool of the result is the source of a replica, and otherwise empty.
 func OfUse(pool string, row control.SpaceUse) Subvolume {
 	s := Subvolume{Name: strings.TrimPrefix(row.Name, pool+":"), PartOf: row.PartOf}
-	if row.Kind == control.UseReplica {
+	if row.Kind == control.UseReplica || row.Kind == control.UseUnfinished {
 		s.Pool, s.Name = CutSource(s.Name)
 	}
 	return s

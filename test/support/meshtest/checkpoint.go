@@ -7,6 +7,7 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -40,6 +41,28 @@ func (c *Checkpoints) Checkpoints(_ context.Context, source, share string) (all 
 		}
 	}
 	return all, nil
+}
+
+// Unfinished is like [receive.Target.Unfinished].
+func (c *Checkpoints) Unfinished(context.Context) (all []receive.Unfinished, err error) {
+	c.Mu.Lock()
+	defer c.Mu.Unlock()
+	for _, b := range c.Begun {
+		all = append(all, b.unfinished())
+	}
+	return all, nil
+}
+
+// DiscardUnfinished is like [receive.Target.DiscardUnfinished].
+func (c *Checkpoints) DiscardUnfinished(_ context.Context, u receive.Unfinished) error {
+	c.Mu.Lock()
+	defer c.Mu.Unlock()
+	maps.DeleteFunc(c.Begun, func(_ btrfs.UUID, b streamPrefix) bool { return b.unfinished() == u })
+	return nil
+}
+
+func (b streamPrefix) unfinished() receive.Unfinished {
+	return receive.NewUnfinished(b.of[0], b.of[1], b.Checkpoint)
 }
 
 // Receive applies a stream. When resuming, it prepends the prefix saved at the checkpoint.
@@ -97,6 +120,16 @@ func (c *Checkpoints) keep(s receive.Spec, stream []byte) {
 	defer c.Mu.Unlock()
 	of := receive.Identity{Snapshot: s.Snapshot, CTransID: s.CTransID, Parent: s.Parent}
 	c.Begun[s.Snapshot] = streamPrefix{
-		receive.Checkpoint{At: last, Identity: of}, stream[:last.Bytes], [2]string{s.Source, s.Share},
+		receive.Checkpoint{At: last, Identity: of, Made: time.Now()}, stream[:last.Bytes], [2]string{s.Source, s.Share},
+	}
+}
+
+// Age makes all checkpoints older.
+func (c *Checkpoints) Age(by time.Duration) {
+	c.Mu.Lock()
+	defer c.Mu.Unlock()
+	for id, b := range c.Begun {
+		b.Made = b.Made.Add(-by)
+		c.Begun[id] = b
 	}
 }
