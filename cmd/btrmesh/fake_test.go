@@ -189,10 +189,7 @@ func (f *fake) service(_ context.Context, r control.SetService) (control.Service
 	if r.On {
 		return control.ServiceChange{On: true}, nil
 	}
-	if r.Now {
-		return control.ServiceChange{CancelledRuns: 2}, nil
-	}
-	return control.ServiceChange{RunningRuns: 1}, nil
+	return control.ServiceChange{CancelledRuns: 2}, nil
 }
 
 func (f *fake) allow(_ context.Context, r control.AllowPool) (control.GrantChange, error) {

@@ -163,7 +163,7 @@ func (f *fake) disable(_ context.Context, r control.DisableTask) (control.TaskCh
 	if r.DryRun {
 		return control.TaskChange{Plan: &control.Plan{Would: "disable task " + t.Name}}, nil
 	}
-	change := control.TaskChange{Task: &t, Cancelled: r.Now, Unchanged: !t.Enabled}
+	change := control.TaskChange{Task: &t, Cancelled: t.Progress != nil, Unchanged: !t.Enabled}
 	if t.Progress != nil {
 		change.Run = t.Progress.Number
 	}

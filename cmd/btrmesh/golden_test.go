@@ -51,7 +51,7 @@ var kinds = map[string]string{
 	"appliance.remove.plan": "appliance remove nas-c --dry-run",
 	"task.add":              "task add photos --to nas-b --pool tank --every 300 --dry-run",
 	"task.enable":           "task enable old-nas-b",
-	"task.disable":          "task disable vm-nas-b --now",
+	"task.disable":          "task disable vm-nas-b",
 	"task.run":              "task run photos-nas-b",
 	"task.cancel":           "task cancel vm-nas-b",
 	"task.history":          "task history vm-nas-b",

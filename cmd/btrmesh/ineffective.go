@@ -52,9 +52,11 @@ var idleFlags = []struct {
 	{"replica restore", backupMode, []namedFlag{flagPool}},
 	{"replica restore", modeWith(flagTest), []namedFlag{flagAs, flagPool, flagSkipDamaged, flagNoLimit, flagDryRun}},
 	{"replica verify", modeWith(flagCancel), []namedFlag{flagDeep, flagNoNested}},
+	{"service off", anyMode, []namedFlag{flagNow}},
 	{"snapshot create", unpinnedMode, []namedFlag{flagFor}},
 	{"status", modeWith(flagCheck), []namedFlag{flagVerbose}},
 	{"cluster status", modeWith(flagCheck), []namedFlag{flagVerbose}},
+	{"task disable", anyMode, []namedFlag{flagNow}},
 	{"task list", modeWith(flagArchived), []namedFlag{flagEnabled, flagDisabled, flagLate}},
 	{"vault check", modeWith(flagCancel), []namedFlag{flagReadData}},
 }

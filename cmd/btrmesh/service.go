@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"net/url"
 	"os"
@@ -13,6 +12,7 @@ import (
 
 	"btrmesh/internal/durable"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -29,17 +29,17 @@ func serviceCommand() command {
 		},
 		leaf{
 			name: "off", dry: true, run: runService,
-			flags: []cli.Flag{flagNow.define("also cancel running transfers at a checkpoint")},
+			flags: []cli.Flag{flagNow.define("no effect, because transfers always stop")},
 			help: commandDoc{
-				summary:  "Stop starting runs and refuse incoming ones",
-				details:  "The daemon keeps running.",
-				examples: []string{"sudo btrmesh service off --now"},
+				summary:  "Stop all transfers, and refuse incoming ones",
+				details:  "The daemon keeps running. A transfer resumes from its checkpoint when the service is on again.",
+				examples: []string{"sudo btrmesh service off"},
 			},
 		})
 }
 
 func runService(s *session) error {
-	req := control.SetService{On: s.line.Command.Name == "on", Now: s.has(flagNow), Dry: s.dry}
+	req := control.SetService{On: s.line.Command.Name == "on", Dry: s.dry}
 	return ask(s, control.RouteService, req, func(c control.ServiceChange) []string {
 		runs := "New runs do not start, and incoming runs are refused."
 		switch {
@@ -49,15 +49,8 @@ func runService(s *session) error {
 			return []string{"✓ replication service on. Tasks that are due start now."}
 		case c.Unchanged && c.CancelledRuns == 0:
 			return []string{"The replication service is already off."}
-		case c.CancelledRuns == 1:
-			runs = "1 run stops at the next checkpoint. New runs do not start, and incoming runs are refused."
-		case c.CancelledRuns > 1:
-			runs = fmt.Sprintf("%d runs stop at the next checkpoint. New runs do not start, and incoming runs are refused.",
-				c.CancelledRuns)
-		case c.RunningRuns == 1:
-			runs = "1 run will finish. New runs do not start, and incoming runs are refused."
-		case c.RunningRuns > 1:
-			runs = fmt.Sprintf("%d runs will finish. New runs do not start, and incoming runs are refused.", c.RunningRuns)
+		case c.CancelledRuns > 0:
+			runs = "Paused " + quantity.Count(c.CancelledRuns, "run") + ". " + runs
 		}
 		return []string{"✓ replication service off. " + runs}
 	})

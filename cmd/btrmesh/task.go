@@ -98,12 +98,12 @@ func taskCommand() command {
 		leaf{
 			name: "disable", args: task, dry: true, run: forEachTask(runTaskDisable, flagRelease),
 			flags: []cli.Flag{
-				flagNow.define("also cancel its running transfer"),
+				flagNow.define("no effect, because its transfer always stops"),
 				flagRelease.define("also delete its snapshots on the source; the next run is a full transfer"),
 			},
 			help: commandDoc{
 				summary:  "Disable a task",
-				details:  "The replica and the history are kept. Tasks cannot be deleted.",
+				details:  "A running transfer stops, and resumes when you enable the task. The replica and the history are kept.",
 				examples: []string{"sudo btrmesh task disable photos-nas-b"},
 			},
 		},
@@ -282,19 +282,15 @@ func runTaskEnable(s *session) error {
 }
 
 func runTaskDisable(s *session) error {
-	req := control.DisableTask{Task: s.arg(0), Now: s.has(flagNow), Release: s.has(flagRelease), Dry: s.dry}
+	req := control.DisableTask{Task: s.arg(0), Release: s.has(flagRelease), Dry: s.dry}
 	return ask(s, control.RouteTaskDisable, req, func(c control.TaskChange) []string {
 		name := c.Task.Name
 		text := "✓ " + name + " disabled."
 		if c.Unchanged {
 			text = name + " is already disabled."
 		}
-		switch {
-		case c.Cancelled:
-			text += fmt.Sprintf(" Run %d stops at its next checkpoint.", c.Run)
-		case c.Run > 0:
-			text += fmt.Sprintf(" Run %d will finish; to stop it too: %s",
-				c.Run, hint.TaskCancel.For(name))
+		if c.Cancelled {
+			text += fmt.Sprintf(" Run %d is paused at its checkpoint.", c.Run)
 		}
 		if c.Released != nil {
 			return []string{text, "  Released " + quantity.Count(*c.Released, "local snapshot") +

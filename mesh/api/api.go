@@ -230,7 +230,7 @@ func goroutines(context.Context, control.None) (string, error) {
 
 // Service turns the replication service on or off. The setting survives a restart.
 func (a *API) Service(_ context.Context, req control.SetService) (control.ServiceChange, error) {
-	switched, err := a.svc.Tasks.SwitchService(req.On, req.Now, req.DryRun)
+	switched, err := a.svc.Tasks.SwitchService(req.On, req.DryRun)
 	if err != nil {
 		return control.ServiceChange{}, err
 	}
@@ -239,7 +239,6 @@ func (a *API) Service(_ context.Context, req control.SetService) (control.Servic
 		plan = req.Would("switch the replication service on")
 	}
 	return control.ServiceChange{
-		On: req.On, Unchanged: switched.Unchanged, Plan: plan,
-		CancelledRuns: int64(switched.Cancelled), RunningRuns: int64(switched.Running),
+		On: req.On, Unchanged: switched.Unchanged, Plan: plan, CancelledRuns: int64(switched.Stopped),
 	}, nil
 }

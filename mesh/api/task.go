@@ -137,7 +137,7 @@ func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control
 	if req.Release {
 		return a.releaseTask(ctx, t, req.Dry)
 	}
-	change, err := a.svc.Tasks.Disable(ctx, t.Name, req.Now, req.DryRun)
+	change, err := a.svc.Tasks.Disable(ctx, t.Name, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err
 	}

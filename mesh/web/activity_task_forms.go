@@ -152,7 +152,7 @@ func (s *Server) archiveTask(r *http.Request) (*form.Form, error) {
 }
 
 func (s *Server) releaseTask(_ context.Context, t control.Task) (*form.Form, error) {
-	f := form.OneButton("Delete local restore points", s.API.DisableTask, control.DisableTask{Task: t.Name, Now: true, Release: true})
+	f := form.OneButton("Delete local restore points", s.API.DisableTask, control.DisableTask{Task: t.Name, Release: true})
 	f.Title, f.Danger, f.Fields = "Disable "+t.Name+" and delete its local restore points?", true, []*form.Field{form.Confirmation(t.Name)}
 	f.Intro = []string{"The copy is not changed. If you enable the task again, it sends the whole share."}
 	if t.LocalOnly {

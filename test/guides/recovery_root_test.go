@@ -236,7 +236,9 @@ func TestGuide_USBPools(t *testing.T) {
 	configure(tank + fmt.Sprintf("usb1 = %q\nusb2 = %q\n", usb1, usb2))
 	lab.MustRun(t, "mount", first.Device, usb1)
 	a.Start()
-	a.Eventually(lab.Patience, "nas-b has reported its copies", func() bool { return strings.Contains(a.Must("status", "--verbose"), " safe\n") })
+	a.Eventually(lab.Patience, "nas-b has reported its copies", func() bool {
+		return strings.Contains(a.Must("status", "--verbose"), " safe\n")
+	})
 	r.Follow("reference/policies.md", "Name pools that are not mounted")
 
 	r.Write(a, "second")

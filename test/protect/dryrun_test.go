@@ -27,11 +27,11 @@ func TestDryRun_ChangesNothing(t *testing.T) {
 		if got := *add.Plan.Task.EstimateBytes; got < 100_000 || got > 110_000 {
 			t.Errorf("estimate is %d bytes", got)
 		}
-		off, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Now: true, Dry: dry})
+		off, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Dry: dry})
 		if err != nil || off.Plan == nil || off.Plan.Would != "disable task photos-nas-b" {
 			t.Errorf("disable: %+v, %v", off, err)
 		}
-		service, err := a.Service(a.Ctx(), control.SetService{On: false, Now: true, Dry: dry})
+		service, err := a.Service(a.Ctx(), control.SetService{On: false, Dry: dry})
 		if err != nil || service.Plan == nil {
 			t.Errorf("service: %+v, %v", service, err)
 		}

@@ -25,7 +25,7 @@ func withSlowChange(t *testing.T, to []string, test func(a, b, c *meshtest.Membe
 }
 
 func cancelAndDisable(a *meshtest.Member, task string) {
-	if _, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Now: true}); err != nil {
+	if _, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task}); err != nil {
 		a.T.Error(err)
 	}
 }

@@ -52,43 +52,25 @@ func TestCancelTask_FailsWhenIdle(t *testing.T) {
 	})
 }
 
-func TestDisableTask_FinishesCurrentRun(t *testing.T) {
+func TestDisableTask_StopsCurrentRun(t *testing.T) {
 	meshtest.HalfSent(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T
 		change, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task})
-		if err != nil || change.Run != 1 || change.Cancelled {
+		if err != nil || change.Run != 1 || !change.Cancelled {
 			t.Fatalf("disable: %+v, %v", change, err)
 		}
 		time.Sleep(3 * time.Minute)
-		a.WantHistory(task, "1 full ok")
+		a.WantHistory(task, "1 full paused")
 		a.WantState(task, control.StateDisabled, "")
 		_, err = a.RunTask(a.Ctx(), control.RunTask{Task: task})
 		meshtest.WantCode(t, err, problem.CodeTaskDisabled)
 		if again, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task}); err != nil || !again.Unchanged {
 			t.Errorf("disable again: %+v, %v", again, err)
 		}
-		a.Write("photos", map[string]string{"two": "changed"})
 		if _, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: task}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * time.Second)
-		a.WantHistory(task, "1 full ok", "2 incremental ok")
-		b.WantReplicaOf(a, "photos")
-	})
-}
-
-func TestDisableTask_NowCancelsRun(t *testing.T) {
-	meshtest.HalfSent(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
-		t := f.T
-		change, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Now: true})
-		if err != nil || change.Run != 1 || !change.Cancelled {
-			t.Fatalf("disable: %+v, %v", change, err)
-		}
-		time.Sleep(3 * time.Minute)
-		a.WantHistory(task, "1 full cancelled")
-		if got := b.Committed(a, "photos"); len(got) != 0 {
-			t.Errorf("%d snapshots in the replica", len(got))
-		}
+		meshtest.WantRecovered(t, a, b)
 	})
 }
 
@@ -118,62 +100,6 @@ func TestRunTask_IncludesChangesBeforeRequest(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestServiceOff_FinishesCurrentRun(t *testing.T) {
-	meshtest.SkipIfRace(t)
-	meshtest.HalfSent(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
-		t := f.T
-		change, err := a.Service(a.Ctx(), control.SetService{On: false})
-		if err != nil || change.RunningRuns != 1 || change.CancelledRuns != 0 {
-			t.Fatalf("service off: %+v, %v", change, err)
-		}
-		time.Sleep(3 * time.Minute)
-		a.WantHistory(task, "1 full ok")
-		a.WantState(task, control.StateLate, "service is off")
-		_, err = a.RunTask(a.Ctx(), control.RunTask{Task: task})
-		meshtest.WantCode(t, err, problem.CodeServiceOff)
-		a.Restart()
-		time.Sleep(2 * time.Minute)
-		a.WantHistory(task, "1 full ok") // the service stays off after a restart
-		a.Write("photos", map[string]string{"two": "changed"})
-		if _, err := a.Service(a.Ctx(), control.SetService{On: true}); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Second)
-		a.WantHistory(task, "1 full ok", "2 incremental ok")
-		b.WantReplicaOf(a, "photos")
-	})
-}
-
-func TestServiceOff_NowOnSourceCancelsRun(t *testing.T) {
-	meshtest.HalfSent(t, 60, func(f *meshtest.Cluster, a, _ *meshtest.Member, task string) {
-		t := f.T
-		change, err := a.Service(a.Ctx(), control.SetService{On: false, Now: true})
-		if err != nil || change.CancelledRuns != 1 {
-			t.Fatalf("service off: %+v, %v", change, err)
-		}
-		time.Sleep(2 * time.Second)
-		a.WantHistory(task, "1 full cancelled")
-	})
-}
-
-func TestServiceOff_NowOnTargetCancelsRun(t *testing.T) {
-	meshtest.HalfSent(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
-		t := f.T
-		change, err := b.Service(b.Ctx(), control.SetService{On: false, Now: true})
-		if err != nil || change.CancelledRuns != 1 {
-			t.Fatalf("service off: %+v, %v", change, err)
-		}
-		time.Sleep(2 * time.Second)
-		a.WantHistory(task, "1 full cancelled")
-		time.Sleep(2 * time.Minute)
-		a.WantFailure(task, problem.CodeServiceOff, "the replication service is off on nas-b")
-		if _, err := b.Service(b.Ctx(), control.SetService{On: true}); err != nil {
-			t.Fatal(err)
-		}
-		meshtest.WantRecovered(t, a, b)
-	})
 }
 
 func TestDisableTask_ReleasesSnapshots(t *testing.T) {

@@ -116,7 +116,7 @@ func TestFanout_SurvivesCancelledRun(t *testing.T) {
 func TestFanout_SurvivesDisabledTask(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	withHalfSentFanout(t, 2, func(f *meshtest.Cluster, a *meshtest.Member, to []*meshtest.Member, tasks []string) {
-		if _, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: tasks[0], Now: true}); err != nil {
+		if _, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: tasks[0]}); err != nil {
 			f.T.Fatal(err)
 		}
 		meshtest.WantOthersSucceeded(f, a, to, tasks)

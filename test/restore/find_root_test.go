@@ -34,8 +34,9 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 	wantRows(a, nil, "file", "find", "fotos", "return")
 	a.Refuses(problem.ExitNotFound, "fotos", "file", "find", "return", "--in", "fotos")
 	a.Refuses(problem.ExitUsage, "--in "+f.Share, "file", "find", f.Share, "return")
-	if out := a.Must("file", "find", "2025", "tax", "--json"); strings.Count(out, "\n") != 1 || strings.Count(out, `"taxes/Tax return`) != 1 {
-		t.Errorf("one match is not one object:\n%s", out)
+	asJSON := a.Must("file", "find", "2025", "tax", "--json")
+	if strings.Count(asJSON, "\n") != 1 || strings.Count(asJSON, `"taxes/Tax return`) != 1 {
+		t.Errorf("one match is not one object:\n%s", asJSON)
 	}
 	a.Refuses(problem.ExitUsage, "needs DIR", "file", "ls")
 

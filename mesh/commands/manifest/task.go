@@ -143,7 +143,7 @@ func (p *planner) editTask(ctx context.Context, t Task, old state.Task, dry bool
 	case *t.Enabled:
 		_, err = p.Tasks.Enable(ctx, old.Name, dry)
 	default:
-		_, err = p.Tasks.Disable(ctx, old.Name, false, dry)
+		_, err = p.Tasks.Disable(ctx, old.Name, dry)
 	}
 	if err != nil {
 		return TaskChange{}, err

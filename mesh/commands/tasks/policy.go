@@ -8,7 +8,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/pools"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
@@ -132,11 +131,4 @@ func (svc *Service) Settle(name string) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
 		return tx.ChangeTask(name, func(t *state.Task) { t.Replaces = certs.ID{} })
 	})
-}
-
-// cancelRun cancels the run of a task, if it has one.
-func (svc *Service) cancelRun(name string) {
-	if live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); running {
-		live.Cancel(runs.ErrCancelled)
-	}
 }

@@ -190,16 +190,6 @@ func (svc *Service) editsWithFollowers(t state.Task, settings task.Settings) ([]
 	return Edits(revisions), nil
 }
 
-// cancelFollowers cancels the runs of the followers that have stopped with t.
-func (svc *Service) cancelFollowers(t state.Task) {
-	for _, run := range svc.Runs.All() {
-		other, err := svc.read(run.Stored().Task) // fails for the task of another appliance
-		if err == nil && !other.Enabled && lifecycle.Follows(t, other) {
-			svc.cancelRun(other.Name)
-		}
-	}
-}
-
 // relayedParts returns the enabled tasks of the parts of a relay.
 func (svc *Service) relayedParts(ctx context.Context, relay state.Task) ([]state.Task, error) {
 	replicas, err := svc.Inventory.ListInPools(ctx)
@@ -277,7 +267,6 @@ func (svc *Service) stopAndRename(ctx context.Context, t state.Task, name string
 	isPlanCurrent := svc.Steps.Await() // an earlier plan may still start it
 	svc.WakeUp()
 	err := operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
-		svc.cancelRun(t.Name)
 		return isPlanCurrent() && !svc.isSending(t.Name), nil
 	})
 	if err != nil {

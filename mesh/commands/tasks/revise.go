@@ -64,7 +64,7 @@ func (r Revision) Split() (before, after Revision) {
 // SettingsOf returns the settings that t has after the revision.
 func (r Revision) SettingsOf(t state.Task) task.Settings { return t.With(r.Changed, r.Settings) }
 
-// Revise applies all revisions or none, and returns the revised tasks. It cancels the runs of those that it archives.
+// Revise applies all revisions or none, and returns the revised tasks.
 func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error) {
 	revised := make([]state.Task, len(revisions))
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
@@ -89,11 +89,6 @@ func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error)
 	}
 	if dry {
 		return revised, nil
-	}
-	for _, t := range revised {
-		if t.Phase == task.Archived {
-			svc.cancelRun(t.Name)
-		}
 	}
 	svc.WakeUp()
 	return revised, nil

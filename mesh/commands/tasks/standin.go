@@ -86,7 +86,7 @@ func (svc *Service) StandDown(subvolume btrfs.UUID, heir certs.ID) error {
 	if err != nil {
 		return err
 	}
-	stopped, err := svc.changeAll(shares.TasksOf(table.Tasks, subvolume), false, func(tx *state.Tx, all []state.Task) error {
+	_, err = svc.changeAll(shares.TasksOf(table.Tasks, subvolume), false, func(tx *state.Tx, all []state.Task) error {
 		for i := range all {
 			t := &all[i]
 			stop := lifecycle.Archive
@@ -103,9 +103,6 @@ func (svc *Service) StandDown(subvolume btrfs.UUID, heir certs.ID) error {
 		}
 		return nil
 	})
-	for _, t := range stopped {
-		svc.cancelRun(t.Name)
-	}
 	svc.WakeUp()
 	return err
 }

@@ -8,13 +8,13 @@ import (
 
 // Switched is the result of SwitchService.
 type Switched struct {
-	Unchanged          bool
-	Cancelled, Running int // runs that were active when the service went off
+	Unchanged bool
+	Stopped   int // runs that were active when the service went off
 }
 
 // SwitchService turns the replication service on or off. The setting survives a restart. Active runs
-// continue unless cancel is set.
-func (svc *Service) SwitchService(on, cancel, dry bool) (Switched, error) {
+// pause at a checkpoint.
+func (svc *Service) SwitchService(on, dry bool) (Switched, error) {
 	var result Switched
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) {
@@ -25,15 +25,28 @@ func (svc *Service) SwitchService(on, cancel, dry bool) (Switched, error) {
 	if err != nil {
 		return Switched{}, err
 	}
-	switch {
-	case dry:
+	if dry {
 		return result, nil
-	case !on && cancel:
-		result.Cancelled = svc.Runs.CancelWhere(func(state.Run) bool { return true }, runs.ErrCancelled)
-	case !on:
-		result.Running = len(svc.Runs.All())
+	}
+	if !on {
+		result.Stopped = svc.stopRuns()
 	}
 	event.ServiceSwitched(on).Publish(svc.Log)
 	svc.WakeUp()
 	return result, nil
+}
+
+// stopRuns pauses the transfers from other appliances. It also counts those of local tasks, which the scheduler pauses.
+func (svc *Service) stopRuns() (count int) {
+	for _, run := range svc.Runs.All() {
+		switch rec := run.Record(); {
+		case rec.State >= state.Committing:
+		case rec.Side == state.Send:
+			count++
+		case rec.Peer != svc.Me:
+			run.Cancel(runs.ErrTurnedOff)
+			count++
+		}
+	}
+	return count
 }

@@ -257,21 +257,16 @@ func (svc *Service) claimPool(ctx context.Context, t state.Task) error {
 	return nil
 }
 
-// Disable disables a task. A running transfer continues unless cancel is set.
-func (svc *Service) Disable(ctx context.Context, name string, cancel, dry bool) (Change, error) {
+// Disable disables a task. The scheduler then pauses its transfer.
+func (svc *Service) Disable(ctx context.Context, name string, dry bool) (Change, error) {
+	live, isLive := svc.Runs.Get(runs.Key{Side: state.Send, Task: name})
 	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Disable)
 	if err != nil {
 		return Change{}, err
 	}
-	if cancel && !dry {
-		svc.cancelFollowers(change.Task)
-	}
-	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); ok && !dry {
+	if isLive && !dry {
 		change.Run = live.Record().Number
-		change.Cancelled = cancel
-		if cancel {
-			live.Cancel(runs.ErrCancelled)
-		}
+		change.Cancelled = true
 	}
 	return change, nil
 }

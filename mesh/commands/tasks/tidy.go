@@ -23,17 +23,9 @@ import (
 	"btrmesh/state/task"
 )
 
-// Archive stops a task and hides it. It cancels a running transfer.
+// Archive stops a task and hides it.
 func (svc *Service) Archive(ctx context.Context, name string, dry bool) (Change, error) {
-	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Archive)
-	if err != nil {
-		return Change{}, err
-	}
-	if !dry {
-		svc.cancelRun(name)
-		svc.cancelFollowers(change.Task)
-	}
-	return change, nil
+	return svc.setEnabled(ctx, name, dry, lifecycle.Archive)
 }
 
 // checkNotReplaced returns an error if another task has taken the place of the archived task t.

@@ -2,10 +2,10 @@ package control
 
 import "time"
 
-// SetService turns replication on or off on this appliance. Now also cancels active runs at a checkpoint.
+// SetService turns replication on or off on this appliance. Active runs pause at a checkpoint.
 type SetService struct {
 	On  bool `json:"on"`
-	Now bool `json:"now,omitempty"`
+	Now bool `json:"now,omitempty"` // accepted, and has no effect
 	Dry
 }
 
@@ -13,7 +13,6 @@ type SetService struct {
 type ServiceChange struct {
 	On            bool  `json:"on"`
 	Unchanged     bool  `json:"unchanged,omitempty"`
-	RunningRuns   int64 `json:"running_runs,omitempty"`   // runs that are allowed to finish
 	CancelledRuns int64 `json:"cancelled_runs,omitempty"` // runs that were asked to stop
 	Plan          *Plan `json:"plan,omitempty"`
 }

@@ -22,7 +22,7 @@ const (
 	ResultFailed    Result = "failed"
 	ResultCancelled Result = "cancelled"
 	ResultRefused   Result = "refused"
-	ResultPaused    Result = "paused" // its window closed; the next run resumes it
+	ResultPaused    Result = "paused" // its window closed, or it was turned off; the next run resumes it
 	ResultAway      Result = "away"   // only in a sync: no run, because a rotating disk is unplugged
 )
 
@@ -139,11 +139,11 @@ const RunLocal = "local"
 
 // RunError returns the error for a run that ended without success.
 func RunError(r Run) *problem.Error {
-	daemonStopping := r.Error != nil && r.Error.Code == problem.CodeInterrupted
+	hasOtherCause := r.Error != nil && (r.Error.Code == problem.CodeInterrupted || r.Error.Code == problem.CodeServiceOff)
 	switch {
 	case r.Result == ResultCancelled:
 		return fail.RunCancelled(r.Task, r.Number)
-	case r.Result == ResultPaused && !daemonStopping:
+	case r.Result == ResultPaused && !hasOtherCause: // its window closed
 		return fail.RunPaused(r.Task, r.Number, r.Reason)
 	case r.Error != nil:
 		return r.Error

@@ -156,11 +156,11 @@ type EditTask struct {
 	Dry
 }
 
-// DisableTask disables a task. Now also cancels its active run. Release deletes its snapshots on the source,
+// DisableTask disables a task, and pauses its active run. Release deletes its snapshots on the source,
 // which frees the space that they hold for deleted files.
 type DisableTask struct {
 	Task    string `json:"-" query:"task"`
-	Now     bool   `json:"now,omitempty"`
+	Now     bool   `json:"now,omitempty"` // accepted, and has no effect
 	Release bool   `json:"release,omitempty"`
 	Dry
 }

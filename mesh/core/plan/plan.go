@@ -47,7 +47,8 @@ type Step struct {
 	Reason    string     // human-readable, such as "next in 2m56s"
 	Blocked   bool       // Wait only: the obstacle does not end by itself
 	Away      bool       // Blocked only: the obstacle is a rotating disk that is unplugged
-	Running   bool       // Wait only: the task waits for the end of its own run
+	Running   bool       // the task waits for the end of its own run
+	Off       bool       // Pause only: the task or the service was turned off during the run
 }
 
 // Plan returns one Step for each task in v. Start steps come first, in priority order: requested
@@ -55,8 +56,8 @@ type Step struct {
 // active runs together respect the limits in v. If long runs hold all slots, a short run gets one
 // extra slot, so that a small hourly transfer does not wait a week for another share's first run.
 //
-// Only the end of its window interrupts a running task. A task whose last start is in the future is
-// due now, so setting the clock back cannot stall it.
+// A running task pauses at the end of its window, and when it or the service is turned off.
+// A task whose last start is in the future is due now, so setting the clock back cannot stall it.
 func Plan(v View, now time.Time) []Step {
 	var due, soon []*Task
 	var starts []Step

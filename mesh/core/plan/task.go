@@ -42,7 +42,7 @@ type Task struct {
 	PeerBack              time.Time     // when the target last came online; zero while offline
 	PeerOffline           bool          // the target is another member and does not answer
 	Busy                  string        // why the target deferred the last run until NextTry; or empty
-	Paused                bool          // the last run paused at the end of the window and will resume
+	Paused                bool          // the last run paused, and will resume
 	Replicated            bool          // at least one snapshot was committed
 	Took                  time.Duration // duration of the last incremental run
 	Hours                 Hours
@@ -79,6 +79,9 @@ func (t Task) idle(v View, now time.Time) (Step, bool) {
 
 // runningStep returns the Step of a task whose run is in progress.
 func (t Task) runningStep(v View, now time.Time) Step {
+	if !t.Enabled || !v.ServiceOn {
+		return Step{Kind: Pause, Task: t.Name, Reason: "turned off", Running: true, Off: true}
+	}
 	allowed := t.Hours.At(now, v.zone())
 	if !allowed.Run {
 		return Step{Kind: Pause, Task: t.Name, Until: allowed.Until, Reason: allowed.Reason}

@@ -29,6 +29,7 @@ import (
 var (
 	errStopping  = errors.New("the daemon is stopping")
 	ErrCancelled = errors.New("cancelled")
+	ErrTurnedOff = errors.New("replication was turned off")
 	ErrDenied    = errors.New("the grant was withdrawn")
 	ErrRemoved   = errors.New("the other appliance was removed from the mesh")
 	// errSuperseded ends an incoming run that its source has already abandoned.
@@ -69,8 +70,8 @@ func Refused(err error, code wire.RefusalCode) bool {
 }
 
 // Verdict returns the final state and the cause of an unsuccessful run. The run is cancelled if an
-// operator on either side cancelled it, paused if its window closed or the daemon is stopping, and
-// failed otherwise.
+// operator on either side cancelled it, paused if its window closed, it was turned off or the daemon is
+// stopping, and failed otherwise.
 func Verdict(ctx context.Context, err error) (state.RunState, error) {
 	cause := context.Cause(ctx)
 	switch {
@@ -82,7 +83,7 @@ func Verdict(ctx context.Context, err error) (state.RunState, error) {
 		return state.Failed, err
 	case errors.Is(cause, ErrCancelled):
 		return state.Cancelled, cause
-	case errors.As(cause, new(*PausedError)):
+	case errors.As(cause, new(*PausedError)), errors.Is(cause, ErrTurnedOff):
 		return state.Paused, cause
 	case errors.Is(cause, ErrRemoved), errors.As(cause, new(*wire.Refusal)), errors.As(cause, new(*pools.Error)):
 		return state.Failed, cause
@@ -200,7 +201,7 @@ func (e Explainer) Explain(err error) *problem.Error {
 		return e.failure(problem.CodePathTooLong, "why", err)
 	case lostBy(err) != nil:
 		return fail.ConnectionLost(e.There, lostBy(err))
-	case errors.Is(err, errStopping):
+	case errors.Is(err, errStopping), errors.Is(err, ErrTurnedOff):
 		return problem.Errorf(problem.CodeInterrupted, "%v.", err)
 	case errors.Is(err, sendstream.ErrInvalid): // the kernel restarted the stream partway through
 		return problem.Errorf(problem.CodeInterrupted,
@@ -295,6 +296,8 @@ func RefusalOf(ctx context.Context, err error) *wire.Refusal {
 		return &wire.Refusal{Code: wire.PoolAbsent, Text: gone.Error()}
 	case errors.Is(cause, errSuperseded):
 		return &wire.Refusal{Code: wire.IO, Text: errSuperseded.Error()}
+	case errors.Is(cause, ErrTurnedOff):
+		return &wire.Refusal{Code: wire.ServiceOff, Text: "the replication service was turned off on the target"}
 	case errors.Is(cause, ErrCancelled):
 		return &wire.Refusal{Code: wire.Cancelled, Text: "cancelled on the target"}
 	case lostBy(err) != nil:

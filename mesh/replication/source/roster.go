@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -30,6 +31,8 @@ type rosterEntry struct {
 	hasBacklog  bool // it takes snapshots while it cannot send
 	newlyPlaced bool // it belongs to a policy and has never run
 	clock       *backlogClock
+
+	pausedByTarget bool // the service of another appliance was turned off during its last run
 }
 
 // route is the path of a task's data. Many tasks usually share one.
@@ -103,6 +106,8 @@ func newRosterEntry(t state.Task, last state.Run) *rosterEntry {
 	return &rosterEntry{
 		hasBacklog:  lifecycle.KindOf(t) == lifecycle.Replicate && lifecycle.PhaseOf(t) == task.Active,
 		newlyPlaced: t.Policy != "" && last.Started.IsZero(),
+
+		pausedByTarget: last.State == state.Paused && last.Code == problem.CodeServiceOff,
 		route: route{
 			target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool,
 			mayBeAway: t.MayBeAway(), maySleep: t.MaySleep(),

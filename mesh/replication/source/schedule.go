@@ -67,11 +67,15 @@ func (svc *Service) Schedule(ctx context.Context) error {
 	return nil
 }
 
-// pause stops the run of a task whose window has closed. A run that has sent all its data may
+// pause stops the run of a task that is turned off, or whose window has closed. A run that has sent all its data may
 // finish, since it needs no more bandwidth.
 func (svc *Service) pause(step plan.Step) {
 	live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: step.Task})
-	if ok && live.Record().State < state.Committing {
+	switch {
+	case !ok || live.Record().State >= state.Committing:
+	case step.Off:
+		live.Cancel(runs.ErrTurnedOff)
+	default:
 		live.Cancel(&runs.PausedError{Until: strings.TrimPrefix(step.Reason, "paused ")})
 	}
 }
@@ -167,6 +171,9 @@ func (svc *Service) view(tasks *roster) (plan.View, error) {
 		if entry.route.target == svc.Me {
 			t.LocalPlace = entry.route.targetPool
 		}
+		if entry.pausedByTarget && !t.Requested && !r.serviceOnAt.After(t.LastEnd) {
+			t.PoolProblem = cmp.Or(t.PoolProblem, "the replication service is off on "+r.peerName)
+		}
 		t.PeerOffline = r.peerOffline
 		t.Away = r.away
 		t.Stuck = r.obstacle != "" || r.away || r.silent || waiting[t.Name]
@@ -191,9 +198,10 @@ type routeState struct {
 	peerRemoved bool
 	peerBack    time.Time
 	peerOffline bool
-	obstacle    string // why a pool cannot be used; empty if all can
-	away        bool   // the target is a rotating disk that is unplugged, or an appliance that sleeps
-	silent      bool   // another appliance reports that the target pool hangs
+	serviceOnAt time.Time // when another appliance was last known to accept runs
+	obstacle    string    // why a pool cannot be used; empty if all can
+	away        bool      // the target is a rotating disk that is unplugged, or an appliance that sleeps
+	silent      bool      // another appliance reports that the target pool hangs
 }
 
 func (svc *Service) inspectRoute(r route) routeState {
@@ -216,7 +224,11 @@ func (svc *Service) inspectRoute(r route) routeState {
 	default:
 		s.peerRemoved = !svc.Members.Has(r.target)
 		s.peerOffline = s.peerBack.IsZero()
-		disk, _ := svc.Inventory.ReportOf(r.target).Pool(r.targetPool)
+		report := svc.Inventory.ReportOf(r.target)
+		if report.ServiceOn {
+			s.serviceOnAt = report.KnownAt()
+		}
+		disk, _ := report.Pool(r.targetPool)
 		isAsleep := r.maySleep && !s.peerRemoved && !svc.Peers.Get(r.target).Online
 		s.away = isAsleep || r.mayBeAway && disk.Unplugged
 		s.silent = disk.Silent

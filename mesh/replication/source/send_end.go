@@ -257,6 +257,9 @@ func (s *sending) observeEnd(ctx context.Context, err error) outcome {
 		o.isTargetAsleep = true
 		o.verdict = state.Paused
 	}
+	if s.run.Recorded() && runs.Refused(why, wire.ServiceOff) { // it resumes when the service is on again
+		o.verdict = state.Paused
+	}
 	o.run = s.run.Record()
 	o.mayBeDeltaFailure = mayBeDeltaFailure(o.run, err) || s.mayBeBaseFailure(ctx, err)
 	o.isDiskAway = o.run.State == state.Planned && s.foundDiskAway(ctx, err)

@@ -41,7 +41,9 @@ func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 		// The snapshot may have become visible before the error; it then counts as committed.
 		unrecorded = r.svc.settleReceive(context.WithoutCancel(ctx), r.pool, r.run, r.failure(rec, no))
 	case r.run.Recorded():
-		wanted := map[wire.RefusalCode]state.RunState{wire.Cancelled: state.Cancelled, wire.Paused: state.Paused}[no.Code]
+		wanted := map[wire.RefusalCode]state.RunState{
+			wire.Cancelled: state.Cancelled, wire.Paused: state.Paused, wire.ServiceOff: state.Paused,
+		}[no.Code]
 		unrecorded = r.run.Become(cmp.Or(wanted, state.Failed), func(_ *state.Tx, rec *state.Run) error {
 			why := r.failure(*rec, no)
 			rec.Code, rec.Args = why.Code, why.Args
