@@ -33,6 +33,7 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"remedies": roots.remedies, "loginCommand": hint.WebURL.String, "setupCommand": hint.WebSetup.String,
 		"pair": pair, "icon": icon, "mark": mark, "toneOf": toneOf,
 		"silence": say.Silence,
+		"texts":   func(lines []string) hint.List { return hint.Texts(lines...) },
 		"plain":   plain, "capital": say.Capital, "join": strings.Join,
 		"headline":   headline,
 		"fileName":   fileName,
