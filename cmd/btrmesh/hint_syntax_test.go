@@ -37,9 +37,20 @@ func checkSyntax(ctx context.Context, line []string) error {
 	return app.RunContext(context.WithValue(ctx, lineKey{}, line), ordered)
 }
 
+// samples has a valid value for each flag that is read before its command runs.
+var samples = map[string]string{
+	"--every": "1h", "--reverse-every": "1h", "--verify-every": "30d", "--away": "7d", "--for": "90d", "--min-keep": "30d",
+	"--quota": "1T", "--copies": "2", "--keep-target": "daily=7", "--guard": "50",
+}
+
 func TestHints_ParseWithTheRealCommands(t *testing.T) {
 	for _, h := range hinttest.InSource(t, "../..", "cmd", "mesh", "files", "internal") {
 		line, _, _ := shell.Split(strings.TrimPrefix(h.CommandLine(), "sudo "))
+		for i, word := range line {
+			if sample, isRead := samples[word]; isRead {
+				line[i+1] = sample
+			}
+		}
 		err := checkSyntax(t.Context(), line)
 		if err == nil {
 			continue

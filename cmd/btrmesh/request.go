@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -145,7 +144,14 @@ func (s *session) list(h control.Head, raw []byte, t *table, none string, notes 
 	if s.json {
 		return s.raw(raw)
 	}
-	beside := append(each(h.Silent, func(one problem.Silence) string { return say.Silence(one, h.Time) }), notes...)
+	var beside []string
+	for _, one := range h.Silent {
+		beside = append(beside, say.Silence(one, h.Time))
+		if !one.Hint.IsZero() {
+			beside = append(beside, "  hint: "+one.Hint.String())
+		}
+	}
+	beside = append(beside, notes...)
 	if len(t.rows) == 0 && len(h.Silent) == 0 { // an unreachable appliance may have rows
 		beside = append(beside, none)
 	}

@@ -79,7 +79,7 @@ func Explain(code string, args map[string]string) *Error {
 	e := &Error{Code: code, Exit: declared.Exit, Args: args}
 	isOneOff := len(args) == 1 && args["text"] != ""
 	for _, f := range slices.Concat(declared.forms, fallbacks) {
-		if isOneOff && f.text != oneOff.text {
+		if isOneOff && !strings.Contains(f.text, oneOff.text) {
 			continue
 		}
 		if e.render(f) {

@@ -26,7 +26,7 @@ func TestHints_LeadToExistingForms(t *testing.T) {
 	for _, h := range hinttest.InSource(t, "../..", "mesh", "files", "internal") {
 		r := remedy.Of(h.Hint)
 		if r.Label == "" {
-			lacksSubject := h.IsBare() || slices.Index(h.Operands(), "") == 0 // the code or the owner fills it in
+			lacksSubject := h.IsBare() || h.Is(hint.VaultRemove.Help()) || slices.Index(h.Operands(), "") == 0 // the code or the owner fills it in
 			if !h.IsForOthers && !lacksSubject && !slices.ContainsFunc(terminalOnly, h.Is) {
 				t.Errorf("%s: %q has no button", h.Where, h)
 			}

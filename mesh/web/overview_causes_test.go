@@ -11,9 +11,9 @@ import (
 func TestOverview_ShowsEachButtonOnce(t *testing.T) {
 	st := statusOf(1, 1)
 	for _, code := range []string{"share.lost", "share.orphaned", "place.former"} {
-		st.Causes = append(st.Causes, control.Cause{Code: code, Level: control.Degraded, Hints: hint.Texts("sudo btrmesh recover")})
+		st.Causes = append(st.Causes, control.Cause{Code: code, Level: control.Degraded, Hints: hint.List{hint.Recover}})
 	}
-	st.Causes = append(st.Causes, control.Cause{Level: control.Note, Hints: hint.Texts("sudo btrmesh notice dismiss data.uncopied")})
+	st.Causes = append(st.Causes, control.Cause{Level: control.Note, Hints: hint.List{hint.NoticeDismiss.For("data.uncopied")}})
 	got := renderOverview(t, st)
 	for _, label := range []string{">Recover…", ">Dismiss"} {
 		if n := strings.Count(got, label); n != 1 {

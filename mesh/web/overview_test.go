@@ -71,11 +71,11 @@ func TestOverview_FirstCopyIsNoWarning(t *testing.T) {
 func TestOverview_RemediesLeadToTheirAppliance(t *testing.T) {
 	st := statusOf(1, 1)
 	alarm := control.Alarm{Source: "nas-a", Pool: "tank", Share: "docs", Holder: "nas-b", Snapshot: "S", Files: 2000, Lost: 1500}
-	st.Causes = []control.Cause{{Level: control.Degraded, Alarms: []control.Alarm{alarm}, Hints: hint.Texts(
-		"sudo btrmesh rollback --before-alarm",
-		"on nas-b: sudo btrmesh acknowledge --from nas-a",
-		"on nas-c: sudo btrmesh acknowledge --from nas-a",
-	)}}
+	st.Causes = []control.Cause{{Level: control.Degraded, Alarms: []control.Alarm{alarm}, Hints: hint.List{
+		hint.Rollback.Switch("--before-alarm"),
+		hint.Acknowledge.With("--from", "nas-a").On("nas-b"),
+		hint.Acknowledge.With("--from", "nas-a").On("nas-c"),
+	}}}
 	wantInOrder(t, renderOverview(t, st), "1,500 files in docs were", "1,500", "pinned on nas-b", "/files/changes?from=S",
 		`href="/?do=rollback&amp;state=alarm"`, `href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`,
 		"The web UI of nas-c cannot be opened from here", "sudo btrmesh acknowledge")

@@ -271,11 +271,11 @@ func TestPool_DiscoveryIgnoresMountedShare(t *testing.T) {
 	a.Start()
 	top := t.TempDir()
 	_, stderr, _ := a.Run("pool", "list")
-	_, hint, ok := strings.Cut(stderr, "only part of the btrfs first is mounted there, such as a share; to make it one: sudo ")
+	_, hint, ok := strings.Cut(stderr, "only part of the btrfs first is mounted there, such as a share.\n  hint: mount the top level of the btrfs too: sudo ")
 	if !ok {
 		t.Fatalf("pool list printed:\n%s", stderr)
 	}
-	hint, _, _ = strings.Cut(strings.Replace(hint, "DIRECTORY", top, 1), ".\n")
+	hint, _, _ = strings.Cut(strings.Replace(hint, "DIRECTORY", top, 1), "\n")
 	lab.MustRun(t, "sh", "-c", hint)
 	t.Cleanup(func() { lab.MustRun(t, "umount", top) })
 	a.Eventually(lab.Patience, "the pool is found at its top-level mount", func() bool {

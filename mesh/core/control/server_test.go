@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
@@ -159,7 +160,7 @@ func TestClient_ReceivesCompleteError(t *testing.T) {
 		})
 	})
 	_, err := control.Call(t.Context(), c, control.RouteTaskAdd, control.AddTask{})
-	if diff := cmp.Diff(*want, wantCode(t, err, problem.CodeNotGranted)); diff != "" {
+	if diff := cmp.Diff(*want, wantCode(t, err, problem.CodeNotGranted), cmpopts.IgnoreUnexported(problem.Error{})); diff != "" {
 		t.Error(diff)
 	}
 	_, err = control.Call(t.Context(), c, control.RouteTask, control.TaskRequest{Task: "x"})

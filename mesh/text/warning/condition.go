@@ -103,7 +103,7 @@ func (svc *Service) rejections() (list []control.Condition) {
 			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, hint.List{fix},
 				"%s no longer accepts %s as a member: %.500q.", m.Name, svc.Name(), v.Rejection))
 		case time.Since(v.Rejected) > rejectionGrace:
-			hints := hint.List{hint.PairInvite, hint.PairJoin.ForBlank("CODE").On(m.Name)}
+			hints := hint.List{hint.PairInvite, hint.PairJoin.ForBlank("CODE").WithBlank("--at", "HOST").On(m.Name)}
 			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, hints,
 				"%s does not know %s as a member: it may have lost its state.", m.Name, svc.Name()))
 		}

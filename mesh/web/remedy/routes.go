@@ -148,7 +148,7 @@ var routes = []route{
 	{hint.VaultSheet, "Show the recovery sheet", "/vaults/{1}/sheet"},
 	{hint.VaultUnlock, "Unlock the vault…", "/vaults/{1}?do=unlock-vault"},
 
-	{hint.PolicyAdd.Switch("--share"), "Protect…", "/?do=protect&share={share}&every={every}"},
+	{hint.PolicyAdd.Switch("--share"), "Protect…", "/policies?do=add-policy&name={1}&ask=name" + settings},
 	{hint.PolicyAdd, "Add a policy…", "/policies?do=add-policy"},
 	{hint.PolicyEdit.Help(), "See the policies", "/policies"},
 	{hint.PolicyEdit.Switch("--when-full"), "Make room…", editPolicy + "&ask=keep-at-least" + settings},
