@@ -187,8 +187,12 @@ func (s *session) targetsCell(share control.Share) cell {
 		if t.Appliance == share.Appliance && t.Pool != "" {
 			place = s.places(t.Appliance + ":" + t.Pool)[0]
 		}
-		appliances = append(appliances, t.Appliance+" "+string(t.State))
-		places = append(places, place+" "+string(t.State))
+		state := string(t.State)
+		if t.Health.State.IsProblem() || t.Health.State == control.CopyPaused {
+			state = say.CopyWord(t.Health.State)
+		}
+		appliances = append(appliances, t.Appliance+" "+state)
+		places = append(places, place+" "+state)
 	}
 	c := textCell(strings.Join(appliances, ", "))
 	c.text = cmp.Or(strings.Join(places, ", "), c.text)

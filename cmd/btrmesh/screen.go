@@ -57,10 +57,12 @@ func wantsColour(terminal, plain bool) bool {
 // tones maps states and results to colours, as SGR parameters (ECMA-48). Colour only repeats what the word
 // says.
 var tones = map[string]string{
-	"ok": "32", "online": "32", // green
-	"sending": "36", "receiving": "36", "running": "36", // cyan
+	"ok": "32", "online": "32", "current": "32", // green
+	"sending": "36", "receiving": "36", "running": "36", "copying": "36", // cyan
 	"late": "33", "waiting": "33", "paused": "33", "cancelled": "33", // yellow
+	"incomplete": "33", "uncounted": "33", "unknown": "33", "orphaned": "33",
 	"failed": "31", "refused": "31", "offline": "31", "unreachable": "31", "removed": "31", "incompatible": "31", // red
+	"damaged": "31", "missing": "31",
 	"disabled": "2", "away": "2", // faint
 }
 

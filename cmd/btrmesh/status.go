@@ -115,8 +115,8 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 	online = slices.DeleteFunc(online, func(state string) bool { return state != control.Online })
 	sent := each(st.Send, func(t control.Task) string { return string(t.State) })
 	elsewhere := each(st.MeshTasks, func(t control.MeshTask) string { return string(t.State) })
-	if len(st.Protection) > 0 {
-		section("SHARES  "+quantity.Count(int64(len(sharecount.Assessed(st.Protection))), "share"), s.protectionTable(st), "")
+	if shares := st.Shown(); len(shares) > 0 {
+		section("SHARES  "+quantity.Count(int64(len(sharecount.Assessed(shares))), "share"), s.protectionTable(st), "")
 	}
 	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
 		newTable([]string{"NAME", "STATE", "ADDRESS", "RTT", "VERSION", "LAST SEEN", "PATH"}, st.Appliances,
@@ -220,7 +220,7 @@ func (s *session) protectionTable(st control.Status) *table {
 		"": control.StateOK, control.Degraded: control.StateLate,
 		control.Critical: control.StateFailed,
 	}
-	return newTable([]string{"SHARE", "SOURCE", "STATE", ">INTACT", "COPIES (AGE)"}, st.Protection,
+	return newTable([]string{"SHARE", "SOURCE", "STATE", ">INTACT", "COPIES (AGE)"}, st.Shown(),
 		func(p control.Protection) row {
 			state := coloured(strings.ReplaceAll(p.State, "_", " "), colours[p.Level])
 			return row{false, []cell{

@@ -43,7 +43,7 @@ func (s *session) summary(st control.Status) string {
 	})
 	text := s.headline(st, head) + "\n" + table.text(s.out, true)
 	if rest := places[len(shown):]; len(rest) > 0 {
-		states := each(rest, func(p say.Place) string { return string(p.State) })
+		states := each(rest, func(p say.Place) string { return say.CopyWord(p.State) })
 		text += plain(fmt.Sprintf("    and %d more: %s", len(rest), say.Counts(states)))
 	}
 	return text + plain(tail...)
@@ -198,7 +198,7 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 	}
 	var own control.Protection
 	var nested []string
-	for _, p := range st.Protection {
+	for _, p := range st.Shown() {
 		switch {
 		case p.Appliance != share.Appliance || p.Pool != share.Pool:
 		case p.Share == share.Share:
@@ -213,7 +213,7 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 	if share.Routine != nil {
 		text += plain("  "+say.Routine(*share.Routine), "    to undo it: "+share.Routine.Undo.String())
 	}
-	if table := s.copiesTable(share, own.Copies); len(table.rows) > 0 {
+	if table := s.copiesTable(share, own.AllCopies()); len(table.rows) > 0 {
 		text += "\n" + table.text(s.out, true)
 	}
 	hasMoved := slices.ContainsFunc(st.Send, func(t control.Task) bool {
@@ -243,7 +243,7 @@ func (s *session) copiesTable(share control.ShareStatus, copies []control.Copy) 
 		add(share.Appliance, share.Pool, nil, textCell("source"))
 	}
 	for _, c := range copies {
-		add(c.Appliance, c.Pool, c.AgeSeconds, textCell(cmp.Or(say.CopyNote(c, s.now), c.State)))
+		add(c.Appliance, c.Pool, c.AgeSeconds, textCell(cmp.Or(say.CopyNote(c, s.now), say.CopyWord(c.Health.State))))
 	}
 	return t
 }

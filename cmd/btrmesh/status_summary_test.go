@@ -24,6 +24,7 @@ func healthyMesh(members, pools, shares int) control.Status {
 		p := control.Protection{Appliance: "nas-0", Pool: "tank", Share: fmt.Sprint("share-", i), State: "safe"}
 		for pool := range pools {
 			c := control.Copy{Appliance: fmt.Sprint("nas-", i%members), Pool: fmt.Sprint("pool", pool), State: control.CopyIntact}
+			c.Health.State = control.CopyCurrent
 			p.Copies = append(p.Copies, c)
 			st.Send = append(st.Send, control.Task{
 				Share: p.Share, Pool: p.Pool, Target: c.Appliance, TargetPool: c.Pool, Enabled: true, State: control.StateOK,
@@ -41,12 +42,14 @@ func TestSummary_FitsFortyLines(t *testing.T) {
 		want           string
 	}{{2, 1, "nas-1:pool0     100"}, {30, 1, "nas-9:pool0"}, {30, 3, "more: "}} {
 		st := healthyMesh(c.members, c.pools, 200)
-		st.Protection[199].Copies[0].Offline = c.pools > 1
+		if c.pools > 1 {
+			st.Protection[199].Copies[0].Health.State = control.CopyUnknown
+		}
 		text := s.summary(st)
 		if strings.Count(text, "\n") >= 40 || !strings.HasPrefix(text, "all 200") || !strings.Contains(text, c.want) {
 			t.Errorf("%d members with %d pools:\n%s", c.members, c.pools, text)
 		}
-		if c.pools > 1 && !strings.Contains(text, "1 offline, 6 ok") {
+		if c.pools > 1 && !strings.Contains(text, "1 unknown, 6 ok") {
 			t.Errorf("the place with a problem was left out:\n%s", text)
 		}
 	}

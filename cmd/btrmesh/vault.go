@@ -266,7 +266,7 @@ func runVaultList(s *session) error {
 		shares := intCell(int64(len(v.Shares)))
 		shares.text = strconv.Itoa(len(v.Shares) - len(v.Parts))
 		return row{false, []cell{
-			textCell(v.Name), textCell(v.Location), textCell(string(v.State)), shares, intCell(v.Snapshots),
+			textCell(v.Name), textCell(v.Location), textCell(say.VaultState(v)), shares, intCell(v.Snapshots),
 			intCell(v.DamagedSnapshots), s.bytes(&v.StoredBytes), s.bytes(v.FreeBytes), s.ago(v.CheckedAt),
 		}}
 	})

@@ -46,7 +46,8 @@ var (
 		says("{replaced} does not answer: its address is used by another appliance, {other}.",
 			step.InviteSuccessor("{replaced}").Intro("if {replaced} was reinstalled"),
 			hint.ApplianceRemove.For("{replaced}").Switch("--lost").AsLastResort()),
-		says("{appliance} did not answer at {tried}.", hint.Status.For("{appliance}")),
+		says("{appliance} did not answer at {tried}.", hint.Status.For("{appliance}"),
+			hint.ApplianceAddress.For("{appliance}", "add").ForBlank("HOST").Intro("if its address has changed")),
 		says("{address} did not answer at {tried}.\nis the daemon running there, and is its port open?",
 			hint.Gateway.Help().Intro("if it is behind NAT in another home, it needs a gateway")),
 		says("{appliance} has no known address."))

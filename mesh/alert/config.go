@@ -17,7 +17,7 @@ type Config struct {
 	Webhook   string      // URL that receives each message as JSON
 	Mail      string      // recipients, separated by commas
 	Server    string      // mail server: smtp[s]://[USER[:PASSWORD]@]HOST[:PORT]
-	Heartbeat string      // URL that is requested regularly while nothing is critical
+	Heartbeat string      // URL that is requested regularly while no condition fails probes
 	Quiet     plan.Window // hours in which only critical and urgent alerts are sent
 	Password  string      // for the user in Server; taken literally
 	From      string      // sender of mail; if empty, the first recipient or else the user in Server

@@ -66,11 +66,13 @@ func (t *Teller) Tell(ctx context.Context) error {
 	c := t.settings()
 	stale := t.Stale != nil && t.Stale()
 	causes, allSnoozed := t.causes()
-	isCritical := slices.ContainsFunc(causes, func(c control.Cause) bool { return c.Level == control.Critical && !c.Expected })
+	isUnwell := slices.ContainsFunc(causes, func(c control.Cause) bool {
+		return !c.Expected && (c.Level == control.Critical || slices.ContainsFunc(c.Warnings, control.Condition.FailsProbes))
+	})
 
 	var heartbeat sync.WaitGroup
 	defer heartbeat.Wait()
-	if !stale && !isCritical {
+	if !stale && !isUnwell {
 		heartbeat.Go(func() { t.sendHeartbeat(ctx, c) })
 	}
 	if len(c.channels()) == 0 {

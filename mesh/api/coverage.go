@@ -145,12 +145,12 @@ func (a *API) hasUncoveredFiles(old control.Share) bool {
 }
 
 // uncopiedNotes returns the note about data outside the shares, once this appliance copies any or has a policy.
-func (a *API) uncopiedNotes(ctx context.Context, st control.Status, hasPolicy bool) ([]control.Condition, error) {
+func (a *API) uncopiedNotes(ctx context.Context, st control.Status, removedVaults []string, hasPolicy bool) ([]control.Condition, error) {
 	const code = "data.uncopied"
 	if !hasPolicy && !slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && !t.LocalOnly && !t.Relay }) {
 		return nil, nil
 	}
-	found, err := a.svc.Inventory.Uncopied(ctx, a.vaultDirectories())
+	found, err := a.svc.Inventory.Uncopied(ctx, slices.Concat(a.vaultDirectories(), removedVaults))
 	if err != nil {
 		return nil, err
 	}

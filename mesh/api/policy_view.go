@@ -66,12 +66,15 @@ func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Pa
 // showGoals renders shares, those with the fewest copies first.
 func (a *API) showGoals(goals []placement.Goal) []control.PolicyShare {
 	current := map[btrfs.UUID]int{}
+	away := map[btrfs.UUID]int{}
 	for _, p := range health.Assess(a.svc.Inventory.Current(), a.Now()) {
 		current[p.Share.Subvolume] = p.CurrentCopies()
+		away[p.Share.Subvolume] = p.AwayCopies()
 	}
 	shares := []control.PolicyShare{}
 	for _, g := range goals {
 		share := control.PolicyShare{Share: g.Share.Name, Pool: g.Share.PoolName, Copies: int64(current[g.Share.UUID]), Targets: []string{}}
+		share.Away = int64(away[g.Share.UUID])
 		share.Shortage, share.Hint = a.svc.View.Shortage(g)
 		for _, t := range g.Tasks {
 			share.Targets = append(share.Targets, a.svc.View.Target(state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}))

@@ -148,7 +148,7 @@ func (a *API) share(p *pools.Pool, s btrfs.Share, snapshots int64, its []control
 	}
 	for _, t := range its {
 		shown.ReplicatesTo = append(shown.ReplicatesTo, control.ShareTarget{
-			Appliance: cmp.Or(t.Target, "(local only)"), Pool: t.TargetPool, Task: t.Name, State: t.State,
+			Appliance: cmp.Or(t.Target, "(local only)"), Pool: t.TargetPool, Task: t.Name, State: t.State, Health: t.Health,
 		})
 	}
 	return shown

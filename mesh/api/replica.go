@@ -34,16 +34,19 @@ func (a *API) listReplicas(ctx context.Context) ([]inventory.Replica, error) {
 
 func (a *API) localReplicas(ctx context.Context) ([]control.Replica, error) {
 	all, err := a.listReplicas(ctx)
-	inv := a.svc.Inventory.Current()
+	tree := sharetree.Of(a.svc.Inventory.Current())
 	list := []control.Replica{}
 	for _, r := range all {
-		list = append(list, a.svc.View.Replica(r, inv))
+		list = append(list, a.svc.View.Replica(r, tree))
 	}
 	sharetree.MarkParts(list, func(row *control.Replica) (string, string, *string) {
 		return row.Source + ":" + row.Pool, row.Share, &row.PartOf
 	})
 	return list, err
 }
+
+// Refusals returns the warnings about the copies that this appliance refuses.
+func (a *API) Refusals() []apiview.Refusal { return a.svc.View.Refusals(a.svc.Inventory.Current()) }
 
 // ReplicaSnapshots lists the snapshots of a replica, newest first. If req names a snapshot, it
 // returns only that one.

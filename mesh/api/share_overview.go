@@ -40,11 +40,11 @@ func (a *API) ShareOverviews(ctx context.Context, _ control.None) ([]control.Sha
 	if err != nil {
 		return nil, err
 	}
-	inv := a.svc.Inventory.Current()
+	tree := sharetree.Of(a.svc.Inventory.Current())
 	all := overviews{}
 	replicaAddresses := map[string]string{} // by the POOL:SHARE of a task that forwards the replica
 	for _, r := range replicas {
-		all[r.Address] = a.replicaOverview(r, inv)
+		all[r.Address] = a.replicaOverview(r, tree)
 		replicaAddresses[r.Pool.Name+":"+r.Name] = r.Address
 	}
 	for _, t := range slices.Concat(current, archived) {
@@ -57,16 +57,16 @@ func (a *API) ShareOverviews(ctx context.Context, _ control.None) ([]control.Sha
 	for _, gap := range a.Engine.Pools.Each(ctx, func(p *pools.Pool) error { return a.addPoolOverviews(ctx, all, p) }) {
 		problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
 	}
-	tree := sharetree.Of(inv)
-	a.addProtections(all, health.AssessTree(tree, a.Now()))
+	assessed := health.AssessTree(tree, a.Now())
+	a.addProtections(all, append(assessed, health.PausedShares(tree, assessed, a.Now())...))
 	a.addMoves(all, tree, replicas)
 	return all.nested(), nil
 }
 
-func (a *API) replicaOverview(r inventory.Replica, inv *inventory.Inventory) *control.ShareOverview {
+func (a *API) replicaOverview(r inventory.Replica, tree *sharetree.Tree) *control.ShareOverview {
 	return &control.ShareOverview{
 		Address: r.Address, Share: a.svc.Holders.Describe(r).ShareName(), Source: r.From, SourceID: r.ID.Source, Pool: r.Pool.Name,
-		Replica: new(a.svc.View.Replica(r, inv)), Snapshots: int64(len(r.Snapshots)), Newest: r.NewestEntry().Name,
+		Replica: new(a.svc.View.Replica(r, tree)), Snapshots: int64(len(r.Snapshots)), Newest: r.NewestEntry().Name,
 	}
 }
 

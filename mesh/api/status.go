@@ -17,7 +17,6 @@ import (
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/text/apiview"
@@ -154,7 +153,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if len(st.Send) == 0 { // it may be the successor of a lost appliance
 		st.FoundVaults = slices.DeleteFunc(a.foreignVaults(ctx, st.Destinations), func(dir string) bool { return slices.Contains(offered, dir) })
 	}
-	vaults, err := a.knownVaults()
+	vaults, err := a.knownVaults(st.Send)
 	if err != nil {
 		return st, err
 	}
@@ -163,7 +162,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if err != nil {
 		return st, err
 	}
-	st.Verdict = verdict(checked.Shares, checked.Conditions, st, shares)
+	st.Verdict = a.verdict(checked, st, shares)
 	tested, err := a.LastRestoreTest()
 	if err != nil {
 		return st, err
@@ -196,7 +195,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		}
 		st.Warnings = append(st.Warnings, seq.Filter(p.Warnings, isNew)...)
 	}
-	uncopied, err := a.uncopiedNotes(ctx, st, len(policies) > 0)
+	uncopied, err := a.uncopiedNotes(ctx, st, offered, len(policies) > 0)
 	if err != nil {
 		return st, err
 	}
@@ -214,10 +213,16 @@ func (a *API) Node() (control.Node, error) {
 }
 
 // verdict adds the facts about this appliance to the headline.
-func verdict(assessed []health.Protection, conditions []control.Condition, st control.Status, shares []control.Share) control.Verdict {
+func (a *API) verdict(checked warning.Result, st control.Status, shares []control.Share) control.Verdict {
+	assessed := checked.Shares
 	v := apiview.Verdict(assessed)
 	v.Headline = apiview.Headline(assessed)
-	if len(assessed) == 0 && slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Code == warning.CodeHandedOver }) {
+	if len(assessed) == 0 && len(a.svc.Inventory.Current().Copies()) > 0 {
+		v.Text = "no share is being replicated; the earlier copies are kept"
+	}
+	v = a.svc.View.WithPaused(v, assessed, checked.Paused)
+	isHandedOver := func(c control.Condition) bool { return c.Code == warning.CodeHandedOver }
+	if len(assessed) == 0 && slices.ContainsFunc(checked.Conditions, isHandedOver) {
 		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
 	}
 	v.WorstLagSeconds = worstLag(st.Send)
@@ -252,6 +257,11 @@ func rootsOfParts(shares []control.Share) map[string]string {
 
 // Conditions returns the warnings of the last check.
 func (a *API) Conditions() []control.Condition { return a.svc.Warnings.Conditions() }
+
+// IsHealthy reports whether a monitor may hear that all is well. That takes a recent check.
+func (a *API) IsHealthy() bool {
+	return !a.svc.Warnings.Stale() && !slices.ContainsFunc(a.Conditions(), control.Condition.FailsProbes)
+}
 
 // Address returns where other appliances reach this one; it is empty without a network.
 func (a *API) Address() string { return a.svc.View.Address() }

@@ -64,7 +64,7 @@ func (a *API) findAnyShare(ctx context.Context, st control.Status, given string)
 		return []control.ShareStatus{{Appliance: a.Name(), Pool: pool.Name, Share: share.Name}}, nil
 	}
 	var found []control.ShareStatus
-	for _, p := range st.Protection {
+	for _, p := range st.Shown() {
 		names := []string{p.Share, p.Pool + ":" + p.Share, p.Share + "@" + p.Appliance}
 		for _, c := range p.Copies {
 			names = append(names, c.Replica)
@@ -100,12 +100,15 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 		}
 		return concerns(c.Subject, c.Level) || slices.ContainsFunc(st.Protection, isAffected) || slices.ContainsFunc(st.Send, hasMoved)
 	})
-	assessed := seq.Filter(health.Assess(a.svc.Inventory.Current(), a.Now()), func(p health.Protection) bool {
-		return has(a.Peers.NameOf(p.Share.Appliance), p.PoolName, p.Name)
-	})
+	tree := sharetree.Of(a.svc.Inventory.Current())
+	all := health.AssessTree(tree, a.Now())
+	isNamed := func(p health.Protection) bool { return has(a.Peers.NameOf(p.Share.Appliance), p.PoolName, p.Name) }
+	assessed := seq.Filter(all, isNamed)
+	paused := seq.Filter(health.PausedShares(tree, all, a.Now()), isNamed)
 	health.MarkWholes(assessed) // a part that was named stands for itself
-	st.Verdict = apiview.Verdict(assessed)
+	st.Verdict = a.svc.View.WithPaused(apiview.Verdict(assessed), assessed, paused)
 	switch {
+	case len(st.Protection) == 0 && len(paused) > 0:
 	case len(st.Protection) == 0:
 		st.Verdict.Text = shares[0].Share + " is not replicated"
 	case st.Verdict.Level == "" && !st.Verdict.Away && len(shares) == 1 && st.Protection[0].Share == shares[0].Share:
@@ -113,7 +116,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	default:
 		st.Verdict.Headline = apiview.Headline(assessed)
 	}
-	outline := sharetree.Arrange(st.Protection, func(p control.Protection) (string, string) { return p.Appliance + ":" + p.Pool, p.Share })
+	outline := sharetree.Arrange(st.Shown(), func(p control.Protection) (string, string) { return p.Appliance + ":" + p.Pool, p.Share })
 	for _, share := range shares {
 		parts := outline.At(share.Appliance+":"+share.Pool, share.Share).All()
 		described, err := a.describeShare(ctx, share, parts)

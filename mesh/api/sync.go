@@ -113,6 +113,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		if err != nil {
 			return err
 		}
+		a.judgeSynced(ended, result.Copies, assessed)
 		a.adviseOnMoved(result.Copies)
 		a.adviseOnMissing(result.Copies, assessed)
 		if !place.isAll() {

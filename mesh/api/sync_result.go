@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 
@@ -162,7 +163,7 @@ func (a *API) runError(one tasks.Syncing) *problem.Error {
 		return e
 	}
 	if one.Task.Target != a.Me {
-		e = e.Hint(hint.Ping.For(a.Peers.NameOf(one.Task.Target)))
+		e.Hints = apiview.SilentHints(a.Peers.NameOf(one.Task.Target))
 	}
 	return e.Hint(hint.Sync.Intro("the copy is retried automatically; to retry it now"))
 }

@@ -11,7 +11,6 @@ import (
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/warning"
@@ -25,8 +24,7 @@ func (a *API) Tasks(_ context.Context, req control.TasksRequest) ([]control.Task
 	}
 	all, err := a.svc.View.Tasks()
 	return seq.Filter(all, func(t control.Task) bool {
-		late := t.Enabled && apiview.Lateness(t) != health.OK // a late task may be sending
-		return (!req.Enabled || t.Enabled) && (!req.Disabled || !t.Enabled) && (!req.Late || late)
+		return (!req.Enabled || t.Enabled) && (!req.Disabled || !t.Enabled) && (!req.Late || apiview.IsLate(t))
 	}), err
 }
 

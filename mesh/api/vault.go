@@ -24,15 +24,24 @@ import (
 // Vaults lists the vaults of this appliance. It asks those that have not answered lately.
 func (a *API) Vaults(ctx context.Context, _ control.None) ([]control.Vault, error) {
 	a.svc.VaultJobs.Refresh(ctx)
-	return a.knownVaults()
+	tasks, err := a.svc.View.Tasks()
+	if err != nil {
+		return nil, err
+	}
+	return a.knownVaults(tasks)
 }
 
-func (a *API) knownVaults() ([]control.Vault, error) {
+func (a *API) knownVaults(tasks []control.Task) ([]control.Vault, error) {
 	list := []control.Vault{}
 	for _, v := range a.svc.Vaults.All() {
 		shown, err := a.showVault(v)
 		if err != nil {
 			return nil, err
+		}
+		for _, t := range tasks {
+			if t.TargetPool == shown.Pool {
+				shown.Health = shown.Health.Worse(t.Health)
+			}
 		}
 		list = append(list, shown)
 	}

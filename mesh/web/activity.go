@@ -83,15 +83,15 @@ func (l locale) workOfTasks(tasks []control.Task) (running, waiting []activeWork
 		if t.LocalOnly {
 			w.Text = "a restore point of " + t.Share
 		}
-		var word string
-		w.Tone, word = taskStanding(t.State)
+		state := taskStanding(t)
+		w.Tone = state.Tone
 		switch {
 		case t.Progress != nil:
 			w.Text = "Copying " + w.Text
 			w.Cancel = t.Name
 			running = append(running, w)
-		case t.Enabled && t.State != control.StateOK && t.State != control.StateAway:
-			w.Text = word + ": " + w.Text
+		case t.Enabled && state.Tone != good && state != copyStandings[control.CopyAway]:
+			w.Text = state.Word + ": " + w.Text
 			waiting = append(waiting, w)
 		}
 	}

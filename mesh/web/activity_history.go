@@ -104,7 +104,7 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 	}
 	places := someNames(slices.Sorted(maps.Keys(peers)))
 	h := happening{At: newest.Ended, Text: runSentence(newest, shares, places), Note: l.describeAmounts(bytes, len(wholes) > 1), URL: "/send"}
-	h.Tone, _ = taskStanding(control.State(newest.Result))
+	h.Tone = activityStanding(control.State(newest.Result)).Tone
 	h.Icon = h.Tone.Icon()
 	if newest.Result != control.ResultOK {
 		h.Note = sentence(newest.Reason)

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/apiview"
 )
 
 type shownReplicas struct {
@@ -25,7 +26,8 @@ func (s *Server) replicas(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := func(one control.Replica) string { return fmt.Sprintln(one.Address, one.Task, one.State) }
+	history.Refusals = s.API.Refusals()
+	text := func(one control.Replica) string { return fmt.Sprintln(one.Address, one.Task, one.Health.State) }
 	return shownReplicas{paginate(r, all, text), history}, nil
 }
 
@@ -55,6 +57,9 @@ func (s *Server) replica(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	history.Refusals = seq.Filter(s.API.Refusals(), func(refused apiview.Refusal) bool {
+		return refused.Source == replica.Source && refused.Pool == replica.Pool && string(refused.Key) == replica.Share
+	})
 	shown := shownReplica{Replica: replica, History: history}
 	shown.Operations = seq.Filter(s.API.Operations(), func(o control.Operation) bool { return o.Subject == replica.Address })
 	shown.Timeline, err = s.timelineOf(r, subject{Address: replica.Address, Replica: &replica})

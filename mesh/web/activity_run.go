@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/apiview"
 )
 
 const historyPage = 50 // runs
@@ -18,6 +19,8 @@ type runHistory struct {
 	More     int64  // the length of the next longer list; 0 if there are no older runs
 	Incoming bool
 	Mixed    bool // the runs are of several shares
+
+	Refusals []apiview.Refusal // the incoming runs that are refused before they get a record
 }
 
 type runLister func(context.Context, control.HistoryRequest) ([]control.Run, error)

@@ -12,24 +12,6 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-// taskStanding translates the state of a task or replica.
-func taskStanding(state control.State) (tone, string) {
-	t, isKnown := stateTones[state]
-	if !isKnown {
-		t = idle
-	}
-	words := map[control.State]string{
-		control.StateOK: "Up to date", control.StateSending: "Copying", control.StateDisabled: "Off", control.StatePromoted: "Live here",
-	}
-	if word, isListed := words[state]; isListed {
-		return t, word
-	}
-	return t, say.Capital(string(state))
-}
-
-// TaskMark shows the state of a task or replica with its icon.
-func (locale) TaskMark(state control.State) template.HTML { return mark(taskStanding(state)) }
-
 // RunMark shows the result of a run with its icon.
 func (locale) RunMark(r control.Run) template.HTML {
 	switch {
@@ -38,13 +20,16 @@ func (locale) RunMark(r control.Run) template.HTML {
 	case r.Result == control.ResultOK:
 		return mark(good, "Copied")
 	}
-	return mark(taskStanding(control.State(r.Result)))
+	return activityStanding(control.State(r.Result)).Mark()
 }
 
 // plainReason shortens the reason of a task that waits for its turn, which names the tasks ahead of it.
 func plainReason(t control.Task) string {
 	if t.QueuePosition > 0 {
 		return humanize.Ordinal(t.QueuePosition) + " in line"
+	}
+	if t.Enabled && t.ShowsHealth() {
+		return sentence(t.Health.Text)
 	}
 	return sentence(t.Reason)
 }

@@ -98,10 +98,10 @@ func overHTTPS(r *http.Request) bool {
 // disableProxyBuffering asks nginx to pass a response on as it is written.
 func disableProxyBuffering(w http.ResponseWriter) { w.Header().Set("X-Accel-Buffering", "no") }
 
-// health serves external monitors without a login. It reveals only whether a critical condition exists.
+// health serves external monitors without a login. It reveals only whether something is wrong.
 func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
-	if slices.ContainsFunc(s.API.Conditions(), func(c control.Condition) bool { return c.Level == control.Critical }) {
-		http.Error(w, "critical", http.StatusServiceUnavailable)
+	if !s.API.IsHealthy() {
+		http.Error(w, "unhealthy", http.StatusServiceUnavailable)
 		return
 	}
 	w.Write([]byte("ok\n")) //nolint:errcheck,gosec // a write error means that the client is gone

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -71,6 +72,7 @@ func (l locale) overviewOf(st control.Status, vaults []control.Vault) overview {
 			cards = append(cards, l.cardsOf(c, st)...)
 		}
 	}
+	cards = append(cards, l.pausedCards(st)...)
 	slices.SortStableFunc(cards, func(a, b causeCard) int { return seq.TrueFirst(a.Tone != idle, b.Tone != idle) })
 	offerRecoveryOnce(cards)
 	offerRoom(cards, placesIn(st, vaults))
@@ -95,9 +97,10 @@ func (l locale) verdictOf(st control.Status) verdict {
 	}
 	v := verdict{Tone: levelTones[st.Verdict.Level], Title: headline(cmp.Or(st.Verdict.Headline, st.Verdict.Text))}
 	if st.Verdict.Away {
-		return verdict{Tone: idle, Title: say.Capital(v.Title), Summary: l.awaySummary(st)}
+		v.Tone = idle
+		v.Summary = l.awaySummary(st)
 	}
-	if st.Verdict.Level == "" {
+	if st.Verdict.Level == "" || st.Verdict.Level == control.Note {
 		v.Title = say.Capital(v.Title)
 	}
 	if caveat := say.Caveat(st); caveat != "" {
@@ -123,5 +126,13 @@ func (l locale) awaySummary(st control.Status) string {
 		return "Leave the disk plugged in while it catches up."
 	}
 	next := slices.MinFunc(away, func(a, b control.Disk) int { return a.DueAt.Compare(b.DueAt) })
-	return "Later changes have no copy until you plug in " + l.Place(next.Appliance, next.Pool) + ", which is due by " + l.Date(next.DueAt) + "."
+	action := "plug in " + next.Pool
+	isAsleep := func(a control.Appliance) bool { return a.Name == next.Appliance && a.State != control.Online }
+	switch {
+	case slices.ContainsFunc(st.Appliances, isAsleep):
+		action = "switch on " + l.Appliance(next.Appliance)
+	case model.IsVault(next.Pool):
+		action = "plug in " + l.Place(next.Appliance, next.Pool)
+	}
+	return "Later changes have no copy until you " + action + ", which is due by " + l.Date(next.DueAt) + "."
 }

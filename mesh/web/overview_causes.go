@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/sharecount"
 	"btrmesh/mesh/web/remedy"
 )
 
@@ -82,6 +82,9 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	}
 	if c.Code == codeOffline {
 		card.Links = offlineLinks(c.Subject, st)
+		if heldFor(c.Subject, st) >= 0 { // the links do the same
+			card.Hints = card.Hints.Without(hint.Failover).Without(hint.ApplianceReplace)
+		}
 	}
 	return card
 }
@@ -111,7 +114,7 @@ func offerRecoveryOnce(cards []causeCard) {
 func offerRoom(cards []causeCard, places []storagePlace) {
 	for _, p := range seq.Filter(places, storagePlace.isFull) {
 		isAboutIt := func(w control.Condition) bool {
-			isRefused := func(t control.Task) bool { return t.Name == w.Subject && fail.IsLackOfRoom(t.Code) }
+			isRefused := func(t control.Task) bool { return t.Name == w.Subject && lacksRoom(t) }
 			return slices.ContainsFunc(p.Tasks, isRefused)
 		}
 		if i := slices.IndexFunc(cards, func(c causeCard) bool { return slices.ContainsFunc(c.Warnings, isAboutIt) }); i >= 0 {
@@ -133,15 +136,22 @@ func (l locale) withTaskTitle(text string, about control.Condition, tasks []cont
 	return "Copying " + l.TaskTitle(tasks[i]) + " " + rest
 }
 
-// offlineLinks returns what the owner can do about an appliance that is off on purpose, or for good.
+// heldFor returns the index in st.Receive of a replica from an appliance that could be failed over, or -1.
+func heldFor(appliance string, st control.Status) int {
+	return slices.IndexFunc(st.Receive, func(r control.Replica) bool { return r.Source == appliance && r.Health.State != control.CopyPromoted })
+}
+
+// offlineLinks returns what the owner can do about an appliance that is off for good, or on purpose.
 func offlineLinks(appliance string, st control.Status) []causeLink {
-	links := []causeLink{{"Snooze its alerts…", link("/alerts", "do", "snooze", "only-appliance", appliance)}}
-	held := slices.IndexFunc(st.Receive, func(r control.Replica) bool { return r.Source == appliance && r.State != control.StatePromoted })
-	if held >= 0 {
-		return append(links,
-			causeLink{"Fail over…", link("/", "do", "failover", "from", appliance)},
-			causeLink{"It is lost…", link("/places", "do", "replace", "lost", st.Receive[held].SourceID.String())})
+	snooze := causeLink{"Snooze its alerts…", link("/alerts", "do", "snooze", "only-appliance", appliance)}
+	if held := heldFor(appliance, st); held >= 0 {
+		return []causeLink{
+			{"Fail over…", link("/", "do", "failover", "from", appliance)},
+			{"It is lost…", link("/places", "do", "replace", "lost", st.Receive[held].SourceID.String())},
+			snooze,
+		}
 	}
+	links := []causeLink{snooze}
 	isTarget := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Target == appliance })
 	if i := slices.IndexFunc(st.Appliances, func(a control.Appliance) bool { return a.Name == appliance }); isTarget && i >= 0 {
 		links = append(links,
@@ -149,4 +159,22 @@ func offlineLinks(appliance string, st control.Status) []causeLink {
 			causeLink{"It is lost…", link("/places", "do", "replace", "lost", st.Appliances[i].ID)})
 	}
 	return links
+}
+
+// pausedCards offers to resume the paused shares.
+func (l locale) pausedCards(st control.Status) []causeCard {
+	paused := sharecount.Leading(st.Verdict.Paused, sharecount.OfProtection)
+	if len(paused) == 0 {
+		return nil
+	}
+	var names []string
+	card := causeCard{Tone: idle, Advice: "The existing copies are kept, but later changes have none."}
+	for _, p := range paused {
+		names = append(names, p.Share)
+		if len(card.Hints) < maxButtons {
+			card.Hints = append(card.Hints, p.Hints...)
+		}
+	}
+	card.Title = "Copying is paused for " + someNames(names)
+	return []causeCard{card}
 }

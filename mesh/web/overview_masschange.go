@@ -232,7 +232,7 @@ func (l locale) nameAlarmed(alarmed []lostFiles, all []control.Protection) strin
 	return l.Count(int64(len(shares)), "share")
 }
 
-// ChangesURL returns the target of the first button of a mass change, or "".
+// ChangesURL returns the list of the changes of a mass change, or "".
 func (c causeCard) ChangesURL() string {
 	if c.MassChange == nil {
 		return ""

@@ -117,7 +117,7 @@ func (l locale) shareTableOf(st control.Status) (table shareTable) {
 // unprotectedShares lists the local shares that are meant to have no copy.
 func unprotectedShares(st control.Status) (list []control.Protection) {
 	isListed := map[string]bool{}
-	for _, p := range st.Protection {
+	for _, p := range st.Shown() {
 		isListed[p.Pool+":"+p.Share] = isListed[p.Pool+":"+p.Share] || p.Appliance == st.Node.Appliance
 	}
 	for _, t := range st.Send { // a cause describes a share that has moved
@@ -144,7 +144,7 @@ func overviewShares(st control.Status) (list []overviewShare) {
 			tasks[id] = append(tasks[id], t.Task)
 		}
 	}
-	for _, p := range slices.Concat(st.Protection, unprotectedShares(st)) {
+	for _, p := range slices.Concat(st.Shown(), unprotectedShares(st)) {
 		if p.Appliance == st.Node.Appliance { // the share around it may have no task
 			p.PartOf = cmp.Or(p.PartOf, st.Verdict.PartOf[p.Pool+":"+p.Share])
 		}
@@ -165,9 +165,9 @@ func overviewShares(st control.Status) (list []overviewShare) {
 // Both results keep their order.
 func worstShares(all []overviewShare) (worst []overviewShare, rest [][]overviewShare) {
 	chosen := map[int]bool{}
-	for _, level := range []string{control.Critical, control.Degraded} {
+	for _, level := range []string{control.Critical, control.Degraded, ""} {
 		for i, s := range all {
-			if s.Level == level && len(chosen) < maxProblemRows {
+			if s.Level == level && (level != "" || hasTroubledCopy(s.Protection)) && len(chosen) < maxProblemRows {
 				chosen[i] = true
 			}
 		}
@@ -198,6 +198,9 @@ func groupShares(shares [][]overviewShare, self string) []shareGroup {
 			g.Name = "From " + s.Appliance
 		case s.State == "":
 			g.Name = unprotectedGroup
+			g.Tone = idle
+		case s.State == control.SharePaused:
+			g.Name = "Paused"
 			g.Tone = idle
 		case len(s.tasks) > 0 && s.tasks[0].Policy != "":
 			g.Name = "Policy " + s.tasks[0].Policy
@@ -240,19 +243,21 @@ func (l locale) overviewRowOf(s overviewShare, self string) overviewRow {
 		row.Problem, row.Tone = problemOf(s.Protection)
 	} else if s.State == control.ShareAway {
 		row.Tone = idle
+	} else if s.State == control.SharePaused {
+		row.Problem = "Paused"
+		row.Tone = idle
 	}
-	for _, c := range s.Copies {
-		row.Cells = append(row.Cells, l.copyCellOf(c))
-		if row.URL == "" && c.Appliance == self {
+	for _, c := range s.AllCopies() {
+		var run *control.Run
+		if i := slices.IndexFunc(s.tasks, func(t control.Task) bool { return t.Target == c.Appliance && t.TargetPool == c.Pool }); i >= 0 {
+			run = s.tasks[i].Progress
+		}
+		row.Cells = append(row.Cells, l.copyCellOf(c, run))
+		if row.URL == "" && c.Appliance == self && c.Replica != "" {
 			row.URL = shareURL(c.Replica)
 		}
 		if !c.OldestAt.IsZero() && (row.Oldest.IsZero() || c.OldestAt.Before(row.Oldest)) {
 			row.Oldest = c.OldestAt
-		}
-	}
-	for _, t := range s.tasks {
-		if column := (placeColumn{t.Target, t.TargetPool}); row.At(column) == nil {
-			row.Cells = append(row.Cells, l.missingCopyCell(column, t))
 		}
 	}
 	row.ReachFrom = 100 - max(minReachPercent, int(100*min(1, float64(l.Now.Sub(row.Oldest))/float64(reachSpan))))

@@ -25,7 +25,8 @@ func statusOf(shares, places int) (st control.Status) {
 		name := fmt.Sprintf("share-%03d", i)
 		p := control.Protection{Appliance: "nas-a", Pool: "tank", Share: name, State: "safe"}
 		for place := range places {
-			p.Copies = append(p.Copies, control.Copy{Appliance: fmt.Sprint("nas-", place), State: control.CopyIntact, AgeSeconds: new(300.0)})
+			current := control.CopyHealth{State: control.CopyCurrent}
+			p.Copies = append(p.Copies, control.Copy{Appliance: fmt.Sprint("nas-", place), Health: current, AgeSeconds: new(300.0)})
 		}
 		st.Protection = append(st.Protection, p)
 		st.Send = append(st.Send, control.Task{Pool: "tank", Share: name, Target: "nas-0", Enabled: true, Policy: "everything"})
@@ -39,7 +40,7 @@ func TestOverview_SumsUpManyShares(t *testing.T) {
 		for i := 480; i < 500; i++ {
 			st.Protection[i].State = "late"
 			st.Protection[i].Level = control.Degraded
-			st.Protection[i].Copies[1].Late = true
+			st.Protection[i].Copies[1].Health.State = control.CopyLate
 		}
 		st.Protection[499].Level = control.Critical
 		got := renderOverview(t, st)
@@ -76,8 +77,8 @@ func TestOverview_RemediesLeadToTheirAppliance(t *testing.T) {
 		hint.Acknowledge.With("--from", "nas-a").On("nas-b"),
 		hint.Acknowledge.With("--from", "nas-a").On("nas-c"),
 	}}}
-	wantInOrder(t, renderOverview(t, st), "1,500 files in docs were", "1,500", "pinned on nas-b", "/files/changes?from=S",
-		`href="/?do=rollback&amp;state=alarm"`, `href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`,
+	wantInOrder(t, renderOverview(t, st), "1,500 files in docs were", "1,500", "pinned on nas-b", `href="/?do=rollback&amp;state=alarm"`,
+		"/files/changes?from=S", `href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`,
 		"The web UI of nas-c cannot be opened from here", "sudo btrmesh acknowledge")
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -87,7 +86,11 @@ func (p storagePlace) targets() (addresses []string) {
 
 // isFull reports whether the place has refused a copy for lack of room.
 func (p storagePlace) isFull() bool {
-	return slices.ContainsFunc(p.Tasks, func(t control.Task) bool { return t.Enabled && fail.IsLackOfRoom(t.Code) })
+	return slices.ContainsFunc(p.Tasks, lacksRoom)
+}
+
+func lacksRoom(t control.Task) bool {
+	return t.Health.Reason == control.ReasonNoSpace || t.Health.Reason == control.ReasonQuota
 }
 
 // Icon returns the symbol of the place's kind.
@@ -149,8 +152,10 @@ func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 		received := seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == a.Name && !a.Self })
 		own[0].In = len(sharecount.Group(received, sharecount.OfReplica))
 	}
+	worst := worstCopies(places, st)
 	for i, p := range places {
 		places[i].IsUnused = p.isUnusedIn(st)
+		places[i].showCopies(worst[p.Address()])
 	}
 	return places
 }
@@ -252,11 +257,13 @@ func (p *storagePlace) addPool(pool control.Pool) {
 	}
 }
 
+func (p storagePlace) isTroubled() bool { return p.Tone == warn || p.Tone == bad }
+
 // bySiteAndUrgency sorts places into sites, with the sites and places that have problems first.
 func bySiteAndUrgency(places []storagePlace) []storagePlace {
 	troubled := map[string]bool{}
 	for _, p := range places {
-		troubled[p.Host.Site] = troubled[p.Host.Site] || p.Tone == warn
+		troubled[p.Host.Site] = troubled[p.Host.Site] || p.isTroubled()
 	}
 	first := func(is bool) int {
 		if is {
@@ -268,7 +275,7 @@ func bySiteAndUrgency(places []storagePlace) []storagePlace {
 		return cmp.Or(
 			cmp.Compare(first(troubled[a.Host.Site]), first(troubled[b.Host.Site])),
 			cmp.Compare(a.Host.Site, b.Host.Site),
-			cmp.Compare(first(a.Tone == warn), first(b.Tone == warn)))
+			cmp.Compare(first(a.isTroubled()), first(b.isTroubled())))
 	})
 }
 

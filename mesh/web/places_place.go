@@ -29,7 +29,7 @@ func (p placePage) Row() placeRow { return p.placeRow }
 // placeCopy is one share in a place.
 type placeCopy struct {
 	Share, URL, LastCopied string
-	State                  control.State
+	State                  standing
 	Reason                 string
 }
 
@@ -126,12 +126,11 @@ func warningsAbout(p storagePlace, st control.Status) (warnings []control.Condit
 	return warnings
 }
 
-// copiesIn lists the copies that this appliance sends to a place, and the other replicas in it if it is here. A task knows
-// of refusals, so its state takes precedence.
+// copiesIn lists the copies that this appliance sends to a place, and the other replicas in it if it is here.
 func (l locale) copiesIn(p storagePlace, local []control.Replica) (copies []placeCopy) {
 	local = seq.Filter(local, func(r control.Replica) bool { return p.has(l.Self, r.Pool) })
 	for _, t := range p.Tasks {
-		c := placeCopy{Share: t.Share, URL: taskURL(t.Name), LastCopied: l.AgoInSeconds(t.LagSeconds), State: t.State, Reason: l.TaskNote(t)}
+		c := placeCopy{Share: t.Share, URL: taskURL(t.Name), LastCopied: l.AgoInSeconds(t.LagSeconds), State: taskStanding(t), Reason: l.TaskNote(t)}
 		isItsCopy := func(r control.Replica) bool {
 			return r.Source == l.Self && r.Pool == t.TargetPool && r.Share == t.Share
 		}
@@ -143,7 +142,7 @@ func (l locale) copiesIn(p storagePlace, local []control.Replica) (copies []plac
 	}
 	for _, r := range local {
 		copies = append(copies, placeCopy{
-			Share: r.Share, URL: replicaURL(r.Address), LastCopied: l.Ago(r.LastReceivedAt), State: r.State, Reason: r.Reason,
+			Share: r.Share, URL: replicaURL(r.Address), LastCopied: l.Ago(r.LastReceivedAt), State: replicaStanding(r), Reason: r.Reason,
 		})
 	}
 	return copies

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/apiview"
 )
 
 type shownPools struct {
@@ -13,6 +14,7 @@ type shownPools struct {
 	Shares     paged[control.Share]
 	Appliances []control.Appliance     // excludes this appliance
 	Tasks      map[string]control.Task // by name
+	Refusals   []apiview.Refusal
 }
 
 func (s *Server) pools(r *http.Request) (any, error) {
@@ -25,7 +27,7 @@ func (s *Server) pools(r *http.Request) (any, error) {
 		byName[t.Name] = t
 	}
 	rows := paginate(r, shares, func(share control.Share) string { return share.Pool + ":" + share.Name })
-	return shownPools{pools, rows, others, byName}, errors.Join(err, sharesErr, othersErr, tasksErr)
+	return shownPools{pools, rows, others, byName, s.API.Refusals()}, errors.Join(err, sharesErr, othersErr, tasksErr)
 }
 
 // Ungranted lists the appliances that have no access to a pool.

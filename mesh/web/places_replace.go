@@ -104,7 +104,9 @@ func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control
 	}
 	move := drainRow{DrainedShare: share, Tone: idle, Word: "Waiting"}
 	if i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Name == share.Task }); i >= 0 {
-		move.Tone, move.Word = taskStanding(tasks[i].State)
+		state := taskStanding(tasks[i])
+		move.Tone = state.Tone
+		move.Word = state.Word
 		move.Note = plainReason(tasks[i])
 		move.Progress = tasks[i].Progress
 	}

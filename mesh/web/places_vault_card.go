@@ -91,15 +91,18 @@ func remoteVaultPlace(host control.Appliance, pool string, st control.Status) st
 	for _, share := range held {
 		copies = append(copies, seq.Filter(share.Copies, isHere)...)
 	}
+	isFor := func(reason control.CopyReason) func(control.Copy) bool {
+		return func(c control.Copy) bool { return c.Health.Reason == reason }
+	}
 	state := standing{idle, "No copy yet"}
 	switch {
 	case host.State != control.Online:
-		state = standing{warn, "Offline"} // as its copies are
+		state = standing{warn, "Offline"}
 		p.Absent = true
-	case slices.ContainsFunc(copies, func(c control.Copy) bool { return c.Offline }):
+	case slices.ContainsFunc(copies, isFor(control.ReasonPlaceUnavailable)):
 		state = vaultStanding(control.VaultUnavailable)
 		p.Absent = true
-	case slices.ContainsFunc(copies, func(c control.Copy) bool { return c.State == copyUnconfirmed }):
+	case slices.ContainsFunc(copies, isFor(control.ReasonKeyUnconfirmed)):
 		state = vaultStanding(control.VaultUnconfirmed)
 	case len(copies) > 0:
 		state = vaultStanding(control.VaultOK)

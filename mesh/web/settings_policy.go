@@ -47,9 +47,9 @@ type ownSettings struct{ Share, Place, Task, Settings string }
 // keptPoints describes the retention in one kind of place.
 type keptPoints struct{ Where, Outlook, Rules string }
 
-// IsComplete reports whether a share has all the copies that the policy wants.
+// IsComplete reports whether a share has all the copies that the policy wants, counting those that are away as planned.
 func (p shownPolicy) IsComplete(share control.PolicyShare) bool {
-	return share.Copies >= p.WantedCopies() && share.Shortage == ""
+	return share.Copies+share.Away >= p.WantedCopies() && share.Shortage == ""
 }
 
 func (l locale) showPolicy(p control.Policy) shownPolicy {
@@ -91,7 +91,7 @@ func countSelected(policies []control.Policy) (all, lacking int64) {
 		for _, share := range p.Selected {
 			of := id{share.Pool, share.Share}
 			partOf[of] = cmp.Or(partOf[of], share.PartOf)
-			lacksCopy[of] = lacksCopy[of] || share.Copies < p.WantedCopies() || share.Shortage != ""
+			lacksCopy[of] = lacksCopy[of] || share.Copies+share.Away < p.WantedCopies() || share.Shortage != ""
 		}
 	}
 	shares := sharecount.Group(slices.Collect(maps.Keys(lacksCopy)), func(of id) sharecount.Subvolume {

@@ -110,10 +110,14 @@ func (of subject) ReplicaIn(p sharePlace) string {
 // CopyStanding describes the copy in a place, usually by its age.
 func (l locale) CopyStanding(p sharePlace) standing {
 	cell := copyCell{Tone: idle, Text: "Not updated"}
+	var run *control.Run
+	if p.Task != nil {
+		run = p.Task.Progress
+	}
 	if p.Copy != nil {
-		cell = l.copyCellOf(*p.Copy)
-	} else if p.Task != nil && p.Task.Enabled {
-		cell = l.missingCopyCell(placeColumn{p.Appliance, p.Pool}, *p.Task)
+		cell = l.copyCellOf(*p.Copy, run)
+	} else if p.Task != nil {
+		cell = l.copyCellOf(control.Copy{Health: p.Task.Health, AgeSeconds: p.Task.LagSeconds}, run)
 	}
 	return standing{cell.Tone, cell.Text}
 }

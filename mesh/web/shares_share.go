@@ -129,7 +129,7 @@ func (s *Server) revisionOf(family []subject) string {
 			fmt.Fprintln(&revision, t.Name, cmp.Or(t.Last, &control.Run{}).Number)
 		}
 		for _, c := range cmp.Or(of.Protection, &control.Protection{}).Copies {
-			fmt.Fprintln(&revision, c.Appliance, c.Pool, c.State, c.Offline)
+			fmt.Fprintln(&revision, c.Appliance, c.Pool, c.Health.State, c.Health.Reason)
 		}
 	}
 	for _, j := range s.jobs.list() {

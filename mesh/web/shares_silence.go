@@ -12,14 +12,14 @@ import (
 func sortSilences(family []subject, all []problem.Silence) (unexpected, away []problem.Silence) {
 	for _, one := range all {
 		copies := copiesIn(family, one)
-		isOverdue := func(c control.Copy) bool { return !c.Away || c.Late }
-		isOffline := func(c control.Copy) bool { return c.Offline }
+		isExpected := func(c control.Copy) bool { return c.Health.State != control.CopyAway }
+		isTroubled := func(c control.Copy) bool { return c.Health.State.IsProblem() }
 		switch {
 		case one.Incomplete:
 			unexpected = append(unexpected, one)
-		case len(copies) > 0 && !slices.ContainsFunc(copies, isOverdue):
+		case len(copies) > 0 && !slices.ContainsFunc(copies, isExpected):
 			away = append(away, one)
-		case awaitsFirstCopy(family, one) && !slices.ContainsFunc(copies, isOffline):
+		case awaitsFirstCopy(family, one) && !slices.ContainsFunc(copies, isTroubled):
 		default:
 			unexpected = append(unexpected, one)
 		}

@@ -101,6 +101,9 @@ func (of subject) movedTasks() []control.Task {
 	return seq.Filter(of.Tasks, func(t control.Task) bool { return t.ShareLeft })
 }
 
+// stateMassChange is the state of a share whose alarm matters more than the state of any copy.
+const stateMassChange = "mass_change"
+
 // standing is a state in the owner's words.
 type standing struct {
 	Tone tone
@@ -111,15 +114,17 @@ type standing struct {
 func (of subject) Standing() standing {
 	p, moved := of.Protection, of.movedTasks()
 	switch {
+	case of.Replica != nil && of.Replica.Health.State.Compare(control.CopyCopying) > 0 && (p == nil || p.State != stateMassChange):
+		return standingOf(of.Replica.Health.State)
 	case p != nil && p.Level != "":
 		word, t := problemOf(*p)
 		return standing{t, word}
-	case of.Replica != nil && of.Replica.State == control.StatePromoted:
-		return standing{idle, "Failed over"}
 	case len(moved) > 0 && len(of.tasksIn(task.Active)) == 0:
 		return standing{idle, "Handed over to " + moved[0].Target}
 	case p != nil && p.State == control.ShareAway:
 		return standing{idle, "Waiting for its disk"}
+	case p != nil && p.State == control.SharePaused:
+		return standing{warn, "Paused"}
 	case p != nil:
 		return standing{good, "Safe"}
 	case of.Replica != nil:
@@ -137,10 +142,11 @@ func (of subject) Standing() standing {
 	}
 }
 
-// hasProblem reports whether a subject that is meant to be protected is not safe.
+// hasProblem reports whether a subject that is meant to be protected is not safe, or has a copy with a problem.
 func (of subject) hasProblem() bool {
 	t := of.Standing().Tone
-	return (t == warn || t == bad) && (of.Protection != nil || !of.CanProtect())
+	isUnwell := t == warn || t == bad || (of.Replica == nil && of.Protection != nil && hasTroubledCopy(*of.Protection))
+	return isUnwell && (of.Protection != nil || !of.CanProtect())
 }
 
 // CanProtect reports whether the subject is a live share that no task copies.

@@ -79,12 +79,8 @@ func timelineCardOf(points restorePoints, places []sharePlace, files fileBrowser
 	card.Chart = timeline.Lay(layoutPoints(history, places), len(places), last-selected, points.Now)
 	for i, p := range places {
 		label := laneLabel{Y: card.Lanes[i], Text: shortened(p.Name, maxLaneLabel), IsVault: p.IsVault()}
-		switch {
-		case p.Copy == nil || !p.Copy.Offline || slices.ContainsFunc(history, p.has):
-		case p.Copy.Away:
-			label.Unlisted = "away"
-		default:
-			label.Unlisted = "offline"
+		if p.Copy != nil && p.Copy.Health.State != control.CopyCurrent && !slices.ContainsFunc(history, p.has) {
+			label.Unlisted = string(p.Copy.Health.State)
 		}
 		if label.IsVault {
 			label.Text = shortened(p.Name, maxLaneLabel-2) // its icon takes room

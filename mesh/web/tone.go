@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"html/template"
 
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
 )
 
@@ -33,15 +32,6 @@ func (t tone) Icon() string {
 	case idle:
 	}
 	return "minus"
-}
-
-// stateTones colours the states of tasks, replicas and appliances, and the results of runs. The others
-// are idle.
-var stateTones = map[control.State]tone{
-	control.StateOK: good, control.Online: good,
-	control.StateSending: busy, control.StateReceiving: busy, control.State(control.ResultRunning): busy,
-	control.StateLate: warn, control.Offline: warn, control.Unreachable: warn, control.Incompatible: warn,
-	control.StateFailed: bad, control.StateRefused: bad,
 }
 
 // icon draws a symbol of the sprite.

@@ -67,13 +67,14 @@ func TestFailure_StaysWhileItsDiskIsAway(t *testing.T) {
 		r.WantAlerts(2*time.Minute, "nas-a critical task.no_space")
 
 		r.Usb1.Unmount(fs.ErrNotExist)
-		r.WantAlerts(3 * time.Minute)
+		r.WantAlerts(6*time.Minute, "nas-b degraded share.late", "nas-c degraded share.late")
 		r.A.WantCondition("task.no_space", true)
+		r.A.WantShare("photos", "late", 0)
 		r.A.WantFirstHint("first plug in " + r.Holder.Name + ":usb1")
 
 		r.Usb1.Fake.Heal()
 		r.PlugIn(r.Usb1)
-		r.WantAlerts(3*time.Minute, "nas-a resolved task.no_space")
+		r.WantAlerts(8*time.Minute, "nas-a resolved task.no_space", "nas-b resolved share.late", "nas-c resolved share.late")
 	})
 }
 

@@ -64,7 +64,7 @@ func TestSameDisk_WarnsOnlyWhileAShareDependsOnIt(t *testing.T) {
 	wantOnlyNotice("on the same disk", a, b)
 
 	a.MakeShares("scans")
-	a.Must("sync")
+	wantUncountedSync(a)
 	lab.WantShares("safe no_copy", a)
 	if stdout, _, exit := a.Run("status", "--check"); exit == 0 {
 		t.Errorf("the check passes:\n%s", stdout)

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -37,6 +38,11 @@ func mountPartitions(t *testing.T, types ...string) (dirs []string) {
 	return dirs
 }
 
+func wantUncountedSync(a *lab.Appliance) {
+	a.T.Helper()
+	a.Refuses(problem.ExitTransfer, "on the same disk", "sync")
+}
+
 //test:full
 func TestSameDisk_CopyOnAnotherPartitionCountsOnlyOnceAccepted(t *testing.T) {
 	t.Parallel()
@@ -57,7 +63,7 @@ func TestSameDisk_CopyOnAnotherPartitionCountsOnlyOnceAccepted(t *testing.T) {
 				a.Must("vault", "add", "box", dirs[1]+"/vault", "--key-file", a.Dir+"/key")
 			}
 			a.Must("protect", "photos", "--to", c.place, "--yes")
-			a.Must("sync")
+			wantUncountedSync(a)
 			warning := a.AwaitWarning("place.same_disk")
 			lab.WantShares("no_copy", a)
 			paste(a, warning.Hints[1].String())
@@ -89,7 +95,7 @@ func TestSameDisk_ImageInThePoolDoesNotEndADrain(t *testing.T) {
 	a.Must("task", "disable", "photos-nas-b")
 	a.Must("task", "archive", "photos-nas-b")
 	a.Must("task", "add", "photos", "--to", "nas-a", "--pool", "usb", "--every", "1h")
-	a.Must("sync")
+	wantUncountedSync(a)
 	warning := a.AwaitWarning("place.same_disk")
 
 	isMoved := func() bool {

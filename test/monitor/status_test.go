@@ -92,7 +92,7 @@ func TestReplica_LateWhenSourceIsOffline(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.Halt()
 		time.Sleep(3 * time.Minute)
-		if r := b.Overview().Receive[0]; r.State != control.StateLate || r.Reason != "no recent run from nas-a" {
+		if r := b.Overview().Receive[0]; r.State != control.StateLate || r.Reason != "its source is offline" {
 			t.Errorf("replica is %s: %q", r.State, r.Reason)
 		}
 		a.Start()

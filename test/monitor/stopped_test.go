@@ -21,7 +21,7 @@ func TestStopped_PlaceOfADisabledPolicyIsNotOK(t *testing.T) {
 		a.Check(err)
 		for _, wait := range []time.Duration{time.Second, time.Hour} {
 			time.Sleep(wait)
-			if places := say.Places(a.Overview()); len(places) != 2 || places[0].Text != "stopped" || places[1].Text != "ok" {
+			if places := say.Places(a.Overview()); len(places) != 2 || places[0].Text != "paused" || places[1].Text != "ok" {
 				a.T.Errorf("after %s, the places are %+v", wait, places)
 			}
 		}

@@ -67,6 +67,25 @@ func TestREST_AppendOnlyServerIsRefused(t *testing.T) {
 }
 
 //test:full
+func TestREST_ServerOnTheDataDiskIsNoCopy(t *testing.T) {
+	t.Parallel()
+	a := lab.New(t, "nas-a").Nodes[0]
+	served := a.Pool.Path() + "/srv/restic"
+	must(t, os.MkdirAll(served, 0o700))
+	address := startRcloneIn(t, served)
+	a.Forward(address)
+	startWithPhotos(t, a)
+	a.Must("vault", "add", "server", "rest:http://"+address+"/vault", "--key-file", a.Dir+"/key")
+	a.Run("protect", "photos", "--to", "server", "--yes")
+	if stdout, stderr, exit := a.Run("sync"); exit == 0 || !strings.Contains(stderr, "pool tank") {
+		t.Errorf("sync exits with %d:\n%s%s", exit, stdout, stderr)
+	}
+	if stdout, _, exit := a.Run("status", "--check"); exit == 0 {
+		t.Errorf("the check passes:\n%s", stdout)
+	}
+}
+
+//test:full
 func TestREST_WebForm(t *testing.T) {
 	t.Parallel()
 	a, address := lab.New(t, "nas-a").Nodes[0], startRclone(t, "--user", "ada", "--pass", "secret")

@@ -22,6 +22,7 @@ var (
 	syncWarning = regexp.MustCompile(`(?s)class="note warn" (?:role="status"|method="post").*?</div>`)
 	details     = regexp.MustCompile(`(?s)<details>.*?</details>`)
 	button      = regexp.MustCompile(`(?s)<a class="button[^"]*" href="([^"]+)">(.*?)</a>`)
+	cardLink    = regexp.MustCompile(`(?s)<a (?:class="button[^"]*" )?href="([^"]+)">(.*?)</a>`)
 	ticked      = regexp.MustCompile(`name="shares" value="([^"]+)" checked`)
 	offered     = regexp.MustCompile(`name="offered" value="([^"]+)"`)
 	action      = regexp.MustCompile(`<form class="dialog[^"]*" method="post" action="([^"]+)"`)
@@ -111,8 +112,10 @@ func (f fragment) want(texts ...string) {
 }
 
 // buttons returns the labels and links of the buttons that are not folded away.
-func (f fragment) buttons() (labels, links []string) {
-	for _, match := range button.FindAllStringSubmatch(details.ReplaceAllString(f.html, ""), -1) {
+func (f fragment) buttons() (labels, links []string) { return f.find(button) }
+
+func (f fragment) find(anchor *regexp.Regexp) (labels, links []string) {
+	for _, match := range anchor.FindAllStringSubmatch(details.ReplaceAllString(f.html, ""), -1) {
 		labels = append(labels, meshtest.Text(f.user.T, match[2]))
 		links = append(links, html.UnescapeString(match[1]))
 	}
@@ -121,7 +124,7 @@ func (f fragment) buttons() (labels, links []string) {
 
 func (f fragment) link(label string) string {
 	f.user.T.Helper()
-	labels, links := f.buttons()
+	labels, links := f.find(cardLink)
 	i := slices.Index(labels, label)
 	if i < 0 {
 		f.user.T.Fatalf("%s: %q is not among the buttons %q of: %s", f.user.Name, label, labels, f.text())
@@ -214,8 +217,11 @@ func TestWebMassChange_IsNeutralWithoutEvidence(t *testing.T) {
 			card := warningCards(user, 1)[0]
 			card.want("40 files in scans", "They can be restored at least until you end this warning", "They were in scans/inbox")
 			labels, _ := card.buttons()
-			if slices.Index(labels, "See what changed") != 0 || slices.Contains(labels[1:], labels[0]) || strings.Contains(card.html, "cause bad") {
+			if !slices.Contains(labels, "See what changed") || len(labels) > 3 || strings.Contains(card.html, "cause bad") {
 				a.T.Errorf("%s has the buttons %q, or a red card", user.Name, labels)
+			}
+			if user == a && !strings.HasPrefix(labels[0], "Roll back") {
+				a.T.Errorf("the remedy is not the first of %q", labels)
 			}
 			card.wantChangesOf(map[string]string{"nas-a": "tank:scans", "nas-b": "scans@nas-a"}[user.Name])
 		}

@@ -96,7 +96,7 @@ func TestPlace_RemovedVaultIsOfferedAgain(t *testing.T) {
 		}
 		removal.Values.Set("typed", "usb")
 		a.Submit(removal)
-		if text := a.Get("/").Body.String(); strings.Contains(text, "vault of another appliance") {
+		if text := a.Get("/").Body.String(); strings.Contains(text, "vault of another appliance") || strings.Contains(text, "in no share") {
 			t.Errorf("the overview says: %s", meshtest.Text(t, text))
 		}
 
@@ -105,6 +105,8 @@ func TestPlace_RemovedVaultIsOfferedAgain(t *testing.T) {
 		a.Submit(a.OpenForm(a.Post(again.Action, again.Values).Header().Get("Location")))
 		a.Write("photos", map[string]string{"note": "second"})
 		a.WantSynced()
+		time.Sleep(2 * time.Second)
+		meshtest.WantProtection("safe", a.Member)
 		if v := a.Vault("usb"); v.Snapshots != 2 {
 			t.Errorf("the vault has %d snapshots, want the old and the new one", v.Snapshots)
 		}

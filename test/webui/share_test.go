@@ -35,7 +35,7 @@ func TestWeb_SharePageInEachState(t *testing.T) {
 		left.WantText(own, "2 restore points")
 		b.Halt()
 		time.Sleep(time.Minute)
-		left.WantText(own, "Offline, ")
+		left.WantText(own, "Unknown (offline), ")
 		wantWarningOf(left, own, "nas-b", true)
 		b.Start()
 		time.Sleep(time.Minute)

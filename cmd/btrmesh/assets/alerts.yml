@@ -9,6 +9,13 @@ groups:
         annotations:
           summary: "{{ $labels.share }} on {{ $labels.source }} is at risk"
           action: "btrmesh status"
+      - alert: BtrmeshCopyProblem
+        expr: max by (source, share, holder, place) (btrmesh_copy_problem) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.share }} in {{ $labels.place }} of {{ $labels.holder }} has a problem"
+          action: "btrmesh status {{ $labels.share }}"
       - alert: BtrmeshReplicaLate
         expr: >-
           time() - btrmesh_task_fresh_timestamp_seconds

@@ -27,7 +27,6 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -218,6 +217,7 @@ func gauges(st control.Status, now time.Time) *prometheus.Registry {
 		setIfKnown(clock, a.ClockOffsetSeconds, a.Name)
 	}
 	gaugeShares(gauge, st.Protection)
+	gaugeCopies(gauge, st.Shown())
 	gaugeTasks(gauge, st.Send, now)
 	gaugeReplicas(gauge, st.Receive, now)
 	gaugePools(gauge, st.Pools)
@@ -239,6 +239,17 @@ func gaugeShares(gauge gaugeFactory, shares []control.Protection) {
 	}
 }
 
+func gaugeCopies(gauge gaugeFactory, shares []control.Protection) {
+	labels := []string{"source", "share", "uuid", "holder", "place", "state", "reason"}
+	problem := gauge("copy_problem", "Whether a share's copy in one place has a problem, labelled with its state.", labels...)
+	for _, p := range shares {
+		for _, c := range p.AllCopies() {
+			h := c.Health
+			problem(boolValue(h.State.IsProblem()), p.Appliance, p.Share, p.ShareUUID.String(), c.Appliance, c.Pool, string(h.State), string(h.Reason))
+		}
+	}
+}
+
 func gaugeTasks(gauge gaugeFactory, tasks []control.Task, now time.Time) {
 	labels := []string{"task", "share", "target"}
 	enabled := gauge("task_enabled", "Whether a task is enabled.", labels...)
@@ -249,7 +260,7 @@ func gaugeTasks(gauge gaugeFactory, tasks []control.Task, now time.Time) {
 	success := gauge("task_last_success_timestamp_seconds", "End time of a task's last run, if it succeeded.", "task")
 	for _, t := range tasks {
 		enabled(boolValue(t.Enabled), t.Name, t.Share, t.Target)
-		late(boolValue(t.Enabled && apiview.Lateness(t) != health.OK), t.Name, t.Share, t.Target)
+		late(boolValue(apiview.IsLate(t)), t.Name, t.Share, t.Target)
 		running(boolValue(t.Progress != nil), t.Name, t.Share, t.Target)
 		every(float64(t.EverySeconds), t.Name, t.Share, t.Target)
 		setTimestamp(fresh, t.LagSeconds, now, t.Name)
@@ -288,13 +299,13 @@ func gaugePools(gauge gaugeFactory, pools []control.Pool) {
 }
 
 func gaugeVaults(gauge gaugeFactory, vaults []control.Vault) {
-	ok := gauge("vault_ok", "Whether a vault is available, confirmed and recently checked.", "vault")
+	ok := gauge("vault_ok", "Whether a vault is available, confirmed and recently checked, and no copy in it has a problem.", "vault")
 	stored := gauge("vault_stored_bytes", "Size of a vault's files.", "vault")
 	free := gauge("vault_free_bytes", "Free space on the disk of a vault.", "vault")
 	damaged := gauge("vault_damaged_snapshots", "Snapshots in a vault that lack data.", "vault")
 	checked := gauge("vault_checked_timestamp_seconds", "End time of a vault's last complete check.", "vault")
 	for _, v := range vaults {
-		ok(boolValue(v.State == control.VaultOK), v.Name)
+		ok(boolValue(v.State == control.VaultOK && !v.Health.State.IsProblem()), v.Name)
 		stored(float64(v.StoredBytes), v.Name)
 		setIfKnown(free, v.FreeBytes, v.Name)
 		damaged(float64(v.DamagedSnapshots), v.Name)

@@ -35,8 +35,10 @@ func status(context.Context, control.StatusRequest) (control.Status, error) {
 				Snapshots: &snapshots,
 			},
 		},
-		Protection: []control.Protection{{Appliance: "nas-a", Pool: "tank", Share: "photos", IntactCopies: 1}},
-		Warnings:   []control.Condition{{Code: "clock.jumped", Level: control.Degraded, Subject: "nas-b"}},
+		Protection: []control.Protection{{Appliance: "nas-a", Pool: "tank", Share: "photos", IntactCopies: 1, Copies: []control.Copy{
+			{Appliance: "nas-b", Pool: "tank", Health: control.CopyHealth{State: control.CopyLate}},
+		}}},
+		Warnings: []control.Condition{{Code: "clock.jumped", Level: control.Degraded, Subject: "nas-b"}},
 		Pools: []control.Pool{
 			{
 				Name: "tank", Self: true, SizeBytes: &size, FreeBytes: &free,

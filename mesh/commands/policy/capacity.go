@@ -65,7 +65,7 @@ func (svc *Service) addPools(ctx context.Context, o *observation, timeout time.D
 		h.Online = true
 		h.Site = info.Site
 		h.HasNoPool = len(info.Pools) == 0
-		h.Pools = usablePools(*info)
+		h.Pools = UsablePools(*info)
 		h.Unplugged = unpluggedPools(*info)
 		for _, p := range info.Pools {
 			h.PoolNames = append(h.PoolNames, p.Name)
@@ -114,7 +114,8 @@ func (svc *Service) addSizes(ctx context.Context, o *observation, goals []placem
 	svc.sizes = sizes
 }
 
-func usablePools(info wire.Info) []placement.Pool {
+// UsablePools returns the pools of a member that this appliance may write to.
+func UsablePools(info wire.Info) []placement.Pool {
 	var usable []placement.Pool
 	for _, p := range info.Pools {
 		if !info.ServiceOn || !p.Grant.Granted || p.ReadOnly || p.Problem != "" {
@@ -145,7 +146,7 @@ func (svc *Service) RoomIn(ctx context.Context, place state.PolicyTarget) *int64
 	if err != nil {
 		svc.Log.Debug("a member did not report its pools", "err", err)
 	}
-	for _, pool := range usablePools(info) {
+	for _, pool := range UsablePools(info) {
 		if pool.Name == place.Pool {
 			return &pool.Room
 		}

@@ -37,6 +37,7 @@ type PolicyShare struct {
 	Share    string    `json:"share"`
 	Pool     string    `json:"pool"`
 	Copies   int64     `json:"copies"`             // confirmed and current
+	Away     int64     `json:"away,omitempty"`     // further copies whose places are away as planned
 	Targets  []string  `json:"targets"`            // APPLIANCE:POOL
 	Shortage string    `json:"shortage,omitempty"` // why it has too few targets
 	Hint     hint.Hint `json:"hint,omitzero"`

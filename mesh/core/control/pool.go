@@ -143,4 +143,6 @@ type ShareTarget struct {
 	Pool      string `json:"pool,omitempty"` // empty for a local-only task
 	Task      string `json:"task"`
 	State     State  `json:"state"`
+
+	Health CopyHealth `json:"health,omitzero"` // of its copy
 }

@@ -1,9 +1,11 @@
 package control
 
 import (
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/hint"
 )
 
 // Protection says how well one share of the mesh is protected.
@@ -17,8 +19,11 @@ type Protection struct {
 	Reason       string     `json:"reason,omitempty"` // a sentence
 	IntactCopies int64      `json:"intact_copies"`
 	Copies       []Copy     `json:"copies"`
+	Lacking      []Copy     `json:"lacking,omitempty"`   // the places of its tasks that have no copy of it on another disk
 	Omits        []string   `json:"omits,omitempty"`     // nested subvolumes that no copy contains, at most 100
 	Uncovered    []string   `json:"uncovered,omitempty"` // paths at which clients see files that no copy contains, at most 100
+
+	Hints hint.List `json:"hints,omitempty"` // resume a paused share
 
 	WantedCopies  int64 `json:"wanted_copies,omitempty"` // by a policy
 	CurrentCopies int64 `json:"current_copies"`          // confirmed, current and on distinct appliances
@@ -29,20 +34,24 @@ type Protection struct {
 	ShareID btrfs.UUID `json:"share_id,omitzero"`
 }
 
+// AllCopies returns Copies and Lacking.
+func (p Protection) AllCopies() []Copy { return slices.Concat(p.Copies, p.Lacking) }
+
 // Copy is a copy of a share as its holder last reported it.
 type Copy struct {
-	Appliance  string    `json:"appliance"` // the holder
-	Pool       string    `json:"pool"`
-	Replica    string    `json:"replica"` // selects it in commands on the holder
-	State      string    `json:"state"`   // intact, incomplete, empty, damaged, modified or promoted
-	AgeSeconds *float64  `json:"age_seconds,omitempty"`
-	Late       bool      `json:"late,omitempty"`
-	Offline    bool      `json:"offline,omitempty"` // the holder or its disk is unavailable
-	Away       bool      `json:"away,omitempty"`    // it is on a rotating disk that is unplugged; Late then means overdue
-	Stopped    bool      `json:"stopped,omitempty"` // its task no longer runs, while the share has others
-	SeenAt     time.Time `json:"seen_at"`
-	VerifiedAt time.Time `json:"verified_at,omitzero"`
-	OldestAt   time.Time `json:"oldest_at,omitzero"` // of its oldest intact snapshot
+	Appliance  string     `json:"appliance"` // the holder
+	Pool       string     `json:"pool"`
+	Replica    string     `json:"replica"` // selects it in commands on the holder
+	Health     CopyHealth `json:"health,omitzero"`
+	State      string     `json:"state,omitempty"` // of its content: intact, incomplete, empty, damaged, modified or promoted
+	AgeSeconds *float64   `json:"age_seconds,omitempty"`
+	Late       bool       `json:"late,omitempty"`
+	Offline    bool       `json:"offline,omitempty"` // the holder or its disk is unavailable
+	Away       bool       `json:"away,omitempty"`    // it is on a rotating disk that is unplugged; Late then means overdue
+	Stopped    bool       `json:"stopped,omitempty"` // its task no longer runs, while the share has others
+	SeenAt     time.Time  `json:"seen_at,omitzero"`
+	VerifiedAt time.Time  `json:"verified_at,omitzero"`
+	OldestAt   time.Time  `json:"oldest_at,omitzero"` // of its oldest intact snapshot
 
 	// Unverified means that it continues the copy of another tool, and that no verification has read that data yet.
 	Unverified bool `json:"unverified,omitempty"`
@@ -58,10 +67,9 @@ type Copy struct {
 const (
 	ShareSafe = "safe"
 	ShareAway = "away" // no copy is current, but one on a disk that may be unplugged is not due yet
+
+	SharePaused = "paused" // only in Verdict.Paused
 )
 
 // CopyIntact is the state of a Copy that protects its share.
 const CopyIntact = "intact"
-
-// CopyIncomplete is the state of an intact Copy whose pool lacks a subvolume that is nested in its share.
-const CopyIncomplete = "incomplete"

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"slices"
 	"time"
 
 	"btrmesh/internal/hint"
@@ -56,6 +57,9 @@ type StatusRequest struct {
 	NoFileNames bool `query:"no_file_names"` // leave out the files of a mass change, as for a client with read-only access
 }
 
+// Shown returns the assessed shares, and then the paused ones.
+func (s Status) Shown() []Protection { return slices.Concat(s.Protection, s.Verdict.Paused) }
+
 // Exit returns the exit code of `status --check`: that of the worst warning.
 func (s Status) Exit() int {
 	exit := problem.ExitOK
@@ -89,6 +93,11 @@ type Condition struct {
 	Scope   Scope     `json:"-"` // known only inside the daemon
 }
 
+// FailsProbes reports whether c keeps a monitor from hearing that all is well: it is critical, or a warning about some shares.
+func (c Condition) FailsProbes() bool {
+	return c.Level == Critical || (c.Level == Degraded && len(c.Scope.Shares) > 0)
+}
+
 // Verdict summarizes whether all data is safe. A share with a task is safe if it has a complete copy on
 // another appliance that is up to date, or was when its source was last seen.
 type Verdict struct {
@@ -98,6 +107,9 @@ type Verdict struct {
 	WithoutTask     []string  `json:"without_task,omitempty"`      // local shares without a task, as POOL:SHARE; no system subvolumes
 	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica or of a file
 	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks
+
+	// Paused lists the shares that have a copy, and whose tasks are all disabled. They do not count in Text while there are others.
+	Paused []Protection `json:"paused,omitempty"`
 
 	// Headline is like Text, but counts a nested subvolume as a part of its share. It is empty if that makes no difference.
 	Headline string `json:"headline,omitempty"`

@@ -47,5 +47,7 @@ type SyncCopy struct {
 	Bytes  int64          `json:"bytes"`
 	Error  *problem.Error `json:"error,omitempty"`
 
+	Health CopyHealth `json:"health,omitzero"` // after the sync
+
 	PartOf string `json:"part_of,omitempty"` // see Protection
 }

@@ -15,7 +15,8 @@ import (
 // State is the one-word status of a task or replica.
 type State string
 
-// The states. More may be added, so clients should display unknown ones as they are.
+// The states. A task or replica whose copy has a problem is never StateOK, and takes its CopyState if none of these fits.
+// More may be added, so clients should display unknown ones as they are.
 const (
 	StateOK        State = "ok"
 	StateSending   State = "sending"
@@ -48,6 +49,7 @@ type Task struct {
 	ShareLeft      bool       `json:"share_left,omitempty"`    // its target has taken over its share, or is about to
 	ChangedAt      time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
 	LagSeconds     *float64   `json:"lag_seconds,omitempty"`
+	Health         CopyHealth `json:"health,omitzero"` // of its copy
 	State          State      `json:"state"`
 	Reason         string     `json:"reason,omitempty"`          // explains State without repeating it
 	Code           string     `json:"code,omitempty"`            // error code of a failed last run, such as no_space
@@ -83,6 +85,11 @@ type Task struct {
 	ReplicaPath string      `json:"replica_path,omitempty"` // on the target
 	Warnings    []Condition `json:"warnings,omitempty"`     // parts of the share that are not replicated
 	Streams     *Streams    `json:"streams,omitempty"`      // of the current run, or else the last one
+}
+
+// ShowsHealth reports whether the state of the copy says more than that of the task: the copy has a problem, and no run is active.
+func (t Task) ShowsHealth() bool {
+	return t.Progress == nil && t.Health.State.IsProblem() && State(t.Health.State) != t.State
 }
 
 // TaskFailure is a failed run that no successful one has followed.

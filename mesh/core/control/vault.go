@@ -40,6 +40,7 @@ type Vault struct {
 	Kind      VaultKind  `json:"kind,omitempty"`
 	IsBucket  bool       `json:"is_bucket"`
 	State     VaultState `json:"state"`
+	Health    CopyHealth `json:"health,omitzero"` // the worst of the copies that tasks send to it
 	Confirmed bool       `json:"confirmed"`
 	ReadData  bool       `json:"read_data"` // scheduled checks read all of its data
 

@@ -66,6 +66,9 @@ func (a Adviser) Next(p health.Protection) hint.List {
 		if steps := a.ForTakenOver(p); len(steps) > 0 {
 			return steps
 		}
+		if steps := a.ForCause(p); len(steps) > 0 {
+			return steps
+		}
 		return a.allOn(source, hint.TaskShow.For(t.Name))
 	}
 }

@@ -37,3 +37,12 @@ func (p Protection) DisplacedBy() (name string) {
 	}
 	return name
 }
+
+// OfflineCopy returns the best of the copies that cannot be confirmed. A disk that is away as planned is not the problem.
+func (p Protection) OfflineCopy() Copy {
+	unplanned := slices.DeleteFunc(slices.Clone(p.Copies), func(c Copy) bool { return !c.Offline || c.excused })
+	if len(unplanned) > 0 {
+		p.Copies = unplanned
+	}
+	return p.BestCopy()
+}

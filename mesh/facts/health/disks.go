@@ -64,7 +64,7 @@ func (p Protection) waitsForDisk(inv *inventory.Inventory) bool {
 	shouldBeCurrent := func(t inventory.Task) bool {
 		return !t.Settings.MayBeAway() || ((t.Failing || t.Behind) && !inv.IsAway(t))
 	}
-	suffices := func(c Copy) bool { return c.Excused && c.IsWhole() }
+	suffices := func(c Copy) bool { return c.excused && c.IsWhole() && !c.behind }
 	return !slices.ContainsFunc(p.Tasks, shouldBeCurrent) && slices.ContainsFunc(p.Copies, suffices)
 }
 

@@ -1,4 +1,4 @@
-// Package health decides how well each share is protected.
+// Package health decides the state of each copy, and how well each share is protected.
 // Its functions are pure. Every status display, exit code, alert
 // and metric about protection renders the result of Assess.
 package health
@@ -13,7 +13,6 @@ import (
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
-	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -25,10 +24,11 @@ const MaxReportAge = 90 * time.Second
 // Status summarises the protection of a share.
 type Status string
 
-// The statuses. All but Safe and Away have a Severity.
+// The statuses. All but Safe, Away and Paused have a Severity.
 const (
 	Safe          Status = "safe"           // an intact, current copy on another disk is confirmed
 	Away          Status = "away"           // no copy is current, but one on a disk that may be unplugged is not due yet
+	Paused        Status = "paused"         // its tasks are all disabled; see PausedShares
 	Pending       Status = "pending"        // the first copy of this subvolume is not confirmed yet
 	NoCopy        Status = "no_copy"        // no intact copy exists
 	Late          Status = "late"           // every intact copy is too old, or lacks a change that a run has failed to copy
@@ -46,7 +46,7 @@ const (
 	SourceDamaged Status = "source_damaged" // verification could not read the share
 	Undecided     Status = "undecided"      // it is not known which subvolume continues the share
 	Deleted       Status = "deleted"        // the share is gone
-	Orphaned      Status = "orphaned"       // the source left the mesh, and at most one copy remains
+	Orphaned      Status = "orphaned"       // the source left the mesh, and only copies remain
 )
 
 // Severity orders statuses by urgency.
@@ -67,6 +67,7 @@ type Protection struct {
 	Status         Status
 	Severity       Severity
 	Copies         []Copy
+	Lacking        []Copy // the places of its tasks that have no copy of it on another disk
 	Omits          []string
 	Uncovered      []string         // see inventory.Task
 	Tasks          []inventory.Task // that are meant to protect it
@@ -79,21 +80,6 @@ type Protection struct {
 	RootID btrfs.UUID // equal for the parts and versions of one share; zero if unknown
 
 	Recovered bool // it is Orphaned, but the successor of its appliance has the share back from another place
-}
-
-// Copy is a reported copy with its age. Offline also covers an unreachable holder.
-type Copy struct {
-	inventory.Copy
-	Age      time.Duration
-	Lateness Severity
-	Behind   bool     // it lacks a change that a run has failed to copy, and is therefore late at any age
-	Away     bool     // its disk may be unplugged, and is
-	Stopped  bool     // its task no longer runs, while the share has others
-	Overdue  bool     // it is Away and older than its task allows
-	Excused  bool     // its disk is Away or catching up, and it is no older than its task allows
-	Missing  []string // nested subvolumes of which its pool has no intact copy, relative to the share
-
-	IgnoredUncopied bool // see loss.Survey.LacksCopyOfIgnored
 }
 
 // IntactCopies counts the intact, whole copies, whatever their age.
@@ -109,7 +95,7 @@ func (p Protection) meetsGoal(c Copy) bool {
 	isWrittenForGoal := func(t inventory.Task) bool {
 		return t.Route() == c.Route() && t.Policy == p.Goal.Policy && t.Settings.AwayMode != task.AwayWarn
 	}
-	return c.IsCurrent() || (c.Excused && c.IsWhole() && slices.ContainsFunc(p.Tasks, isWrittenForGoal))
+	return c.IsCurrent() || (c.excused && c.IsWhole() && slices.ContainsFunc(p.Tasks, isWrittenForGoal))
 }
 
 // countHolders counts the appliances and vaults with a copy that matches.
@@ -123,12 +109,6 @@ func (p Protection) countHolders(matches func(Copy) bool) int {
 	}
 	return len(holders)
 }
-
-// IsWhole reports whether c and all of its nested parts are intact.
-func (c Copy) IsWhole() bool { return c.State == inventory.Intact && len(c.Missing) == 0 }
-
-// IsCurrent reports whether c is confirmed, intact, whole and up to date.
-func (c Copy) IsCurrent() bool { return c.IsWhole() && c.Lateness == OK && !c.Offline }
 
 // HasAlarm reports whether a snapshot of the share, here or in a copy, awaits the owner's decision.
 func (p Protection) HasAlarm(kind model.AlarmKind) bool {
@@ -160,6 +140,17 @@ func Lateness(age time.Duration, s task.Settings) Severity {
 	}
 }
 
+// LatenessOfTask is like Lateness, except that a place that may be away is late only once it is overdue.
+func LatenessOfTask(lag time.Duration, s task.Settings) Severity {
+	switch {
+	case !s.MayBeAway():
+		return Lateness(lag, s)
+	case IsOverdue(lag, s):
+		return Degraded
+	}
+	return OK
+}
+
 // Assess returns the protection of every share that is meant to have a copy.
 // A share whose tasks are all disabled is not.
 func Assess(inv *inventory.Inventory, now time.Time) []Protection {
@@ -171,7 +162,7 @@ func AssessTree(tree *sharetree.Tree, now time.Time) []Protection {
 	inv := tree.Inventory
 	var result []Protection
 	for _, p := range subjects(tree) {
-		p.Copies = copiesOf(inv, p, now)
+		p.Copies, p.Lacking = copiesOf(inv, p, now)
 		if p.Goal.IsShort() { // the copies of other policies and tasks do not make up for the one that has no place
 			p.Goal.Wanted = max(p.Goal.Wanted, p.CurrentCopies()+1)
 		}
@@ -185,8 +176,6 @@ func AssessTree(tree *sharetree.Tree, now time.Time) []Protection {
 			p.Status, p.Severity = Orphaned, Degraded
 		case sourceIsMember:
 			p.Status, p.Severity = judge(inv, p)
-		case p.IntactCopies() > 1:
-			continue // an archive with redundancy; there is no share left to be current with
 		default:
 			p.Status, p.Severity = Orphaned, Degraded
 		}
@@ -196,54 +185,6 @@ func AssessTree(tree *sharetree.Tree, now time.Time) []Protection {
 	MarkWholes(result)
 	markRecovered(result)
 	return result
-}
-
-// copiesOf lists the copies of a share on other disks.
-func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
-	all := inv.CopiesOf(p.Share.Subvolume)
-	var copies []Copy
-	for _, reported := range all {
-		if len(p.Tasks) > 0 && reported.ID.Holder == p.Share.Appliance && reported.ID.Pool == p.Tasks[0].Pool {
-			continue
-		}
-		sharesDisk := func(t inventory.Task) bool { return inv.IsOnDiskOf(reported, t) }
-		if slices.ContainsFunc(p.Tasks, sharesDisk) && !p.MainTask().IsGone() { // it can still restore a deleted share
-			continue
-		}
-		c := Copy{Copy: reported}
-		c.SourceDamaged = c.SourceDamaged && isDirect(inv, p.Share, reported)
-		if c.State == inventory.Intact && failedAsRelay(inv, reported, all) {
-			c.State = inventory.Damaged
-		}
-		holder, _ := inv.Member(c.ID.Holder)
-		c.Offline = c.Offline || !holder.Online || now.Sub(c.ObservedAt) > MaxReportAge
-		c.AsOf = currentAsOf(inv, p.Share, reported, all)
-		c.Age = max(now.Sub(c.AsOf), 0)
-
-		settings := c.Settings
-		if writer, ok := inv.Writer(c.Route()); ok && writer.Phase.Runs() {
-			settings = writer.Settings
-			c.Away = inv.IsAway(writer)
-			c.Overdue = c.Away && IsOverdue(c.Age, settings)
-			c.Excused = isExcused(inv, writer, c)
-		} else if len(p.Tasks) > 0 {
-			c.Stopped = ok
-			settings = p.Tasks[0].Settings
-		}
-		c.Lateness = Lateness(c.Age, settings)
-		c.Behind = !c.Offline && isBehind(reported, p.Tasks)
-		if c.Behind {
-			c.Lateness = max(c.Lateness, Degraded)
-		}
-		c.IgnoredUncopied = loss.Elsewhere(inv, now.Add(-MaxReportAge)).LacksCopyOfIgnored(reported)
-		c.Missing = missingParts(inv, excusedParts(inv, p, reported), reported, partsOf(c, p.Tasks), maxNestingDepth)
-		isComplete := c.State == inventory.Intact && len(c.Missing) == 0 // a missing part may bring files
-		if isComplete && isEmpty(inv, p.Node, reported) {
-			c.State = inventory.Empty
-		}
-		copies = append(copies, c)
-	}
-	return copies
 }
 
 // isBehind reports whether c lacks a change that a run of one of the share's tasks has failed to copy. A copy that none of them

@@ -212,7 +212,7 @@ func TestAssess(t *testing.T) {
 		"source damaged":                {func(m *mesh) { m.copy.SourceDamaged = true }, "source_damaged!"},
 		"source lost its task":          {func(m *mesh) { m.a.Tasks = nil; m.age(time.Hour) }, "late!"},
 		"source removed":                {func(m *mesh) { m.a = inventory.Member{} }, "orphaned"},
-		"orphan with two copies":        {func(m *mesh) { m.a = inventory.Member{}; m.copyToC(nasA) }, ""},
+		"orphan with two copies":        {func(m *mesh) { m.a = inventory.Member{}; m.copyToC(nasA) }, "orphaned"},
 		"orphan recovered":              {func(m *mesh) { m.a = inventory.Member{}; promote(m.copyToC(nasB)) }, "no_copy!"},
 		"promoted after handover":       {func(m *mesh) { m.task.Phase = task.HandedOver; promote(m.copy) }, "no_copy!"},
 		"promoted twice":                {func(m *mesh) { m.task.Phase = task.Retired; promote(m.copyToC(nasA)); promote(m.copy) }, "split! split!"},

@@ -34,9 +34,10 @@ func behind(deliveries []delivery, changed uint64) []bool {
 	return result
 }
 
-// hasFailed reports whether the last run of t that came to an end has failed. A disk that has left on purpose is no failure.
+// hasFailed reports whether the last run of t that came to an end has failed. A disk that has left on purpose is no failure,
+// but it takes an earlier one with it.
 func (svc *Service) hasFailed(t state.Task) bool {
-	return t.Enabled && (t.Failures > 0 || t.FailedRun != 0) && !svc.IsAway(t)
+	return (t.Enabled && t.Failures > 0 && !svc.IsAway(t)) || !svc.faultOf(t).IsZero()
 }
 
 // markBehind sets Behind in the entries of the tasks of a pool. resolved has their shares, by the index in tasks and report.Tasks.

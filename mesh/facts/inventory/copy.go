@@ -50,7 +50,8 @@ type Copy struct {
 	AsOf       time.Time `json:"as_of,omitzero"` // when the sender last had nothing newer
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 	ObservedAt time.Time `json:"observed_at"`
-	Offline    bool      `json:"offline,omitempty"` // its pool is unavailable; the rest is as of ObservedAt
+	Offline    bool      `json:"offline,omitempty"`   // its pool is unavailable; the rest is as of ObservedAt
+	InMemory   bool      `json:"in_memory,omitempty"` // its vault is on a tmpfs; it is then Offline too
 
 	OldestAt time.Time `json:"oldest_at,omitzero"` // the earliest time of an intact snapshot, by its source's clock
 

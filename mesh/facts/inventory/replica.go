@@ -286,6 +286,7 @@ func (r Replica) isEditedSinceLastRun() bool {
 // discount keeps a copy in a vault from counting while evidence is lacking.
 func (c *Copy) discount(lacking pools.VaultEvidence) {
 	c.Offline = c.Offline || lacking.Unchecked || lacking.InMemory
+	c.InMemory = lacking.InMemory
 	if !lacking.Unconfirmed {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 // Such a change is not worth waking the disk that holds the state.
 func sameShape(a, b Report) bool {
 	return slices.EqualFunc(a.Tasks, b.Tasks, sameTaskShape) && slices.EqualFunc(a.Copies, b.Copies, sameCopyShape) &&
-		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Skipped, b.Skipped)
+		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Skipped, b.Skipped) && slices.EqualFunc(a.Goals, b.Goals, sameGoalShape)
 }
 
 // sameTaskShape counts every field that is not known to change with each run. A recovery takes the names, roles and
@@ -34,9 +34,15 @@ func (t Task) withoutProgress() Task {
 	t.Failing = false
 	t.Behind = false
 	t.Failure = ""
+	t.Fault = Fault{Reason: t.Fault.Reason} // the text has figures that change with each retry
 	t.TargetOff = false
 	t.FirstCopy = ""
 	return t
+}
+
+// sameGoalShape counts what decides the status of a share after a restart, until the policies have been applied.
+func sameGoalShape(a, b Goal) bool {
+	return a.Share == b.Share && a.Wanted == b.Wanted && a.Local == b.Local && a.IsShort() == b.IsShort()
 }
 
 func sameCopyShape(a, b Copy) bool {

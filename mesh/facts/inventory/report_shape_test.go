@@ -32,3 +32,10 @@ func TestSameShape_IgnoresOnlyTheProgressOfRuns(t *testing.T) {
 		}
 	}
 }
+
+// After a kill, the stored goals judge the shares until the policies have been applied.
+func TestSameShape_CountsTheGoals(t *testing.T) {
+	if sameShape(Report{Goals: []Goal{{Wanted: 2}}}, Report{Goals: []Goal{{Wanted: 1}}}) {
+		t.Error("a report that wants fewer copies is not stored")
+	}
+}

@@ -59,6 +59,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		if entry.Failing {
 			entry.Failure, entry.TargetOff = svc.failure(t)
 		}
+		entry.Fault = svc.faultOf(t)
 		if entry.IsSendingLast() {
 			entry.Searched = openfiles.Checked(svc.Runs.Searched(t.Name))
 		}

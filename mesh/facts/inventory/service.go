@@ -85,6 +85,7 @@ type Service struct {
 	watches   map[certs.ID]*watch
 	unwatched map[certs.ID]bool // members whose report has just been fetched
 	unsaved   map[certs.ID]bool // see saveCommits
+	refusals  map[Route]refusal
 }
 
 // Intent is the part of the local report that comes from policies.
@@ -120,6 +121,7 @@ func New(d Deps) *Service {
 		saving: make(chan struct{}, 1), changed: make(chan struct{}, 1), fetched: make(chan struct{}, 1),
 		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{}, unsaved: map[certs.ID]bool{}, fetchedAt: map[certs.ID]stamp{},
 		replaced: map[btrfs.UUID]unsavedCheck{}, usedDisks: map[btrfs.FileSystem]bool{}, dedicated: map[mounts.Mount]bool{},
+		refusals: map[Route]refusal{},
 	}
 }
 
@@ -132,7 +134,8 @@ func (svc *Service) Among(selects func(certs.ID) bool) *Inventory {
 	members := []Member{{ID: svc.Me, Online: true, Report: svc.ReportOf(svc.Me)}}
 	for _, m := range svc.Peers.Others() {
 		if selects(m.ID) {
-			members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: svc.withAccepted(svc.latest(m.ID))})
+			report := svc.withRefusals(svc.withAccepted(svc.latest(m.ID)))
+			members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: report})
 		}
 	}
 	return Of(members...)

@@ -61,6 +61,7 @@ type Task struct {
 	Failing     bool       `json:"failing,omitempty"`
 	Failure     string     `json:"failure,omitempty"`    // why, unless the connection was lost
 	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
+	Fault       Fault      `json:"fault,omitzero"`
 	FirstCopy   FirstCopy  `json:"first_copy,omitempty"`
 	Behind      bool       `json:"behind,omitempty"` // Base lacks a change that a run to any place has failed to copy
 

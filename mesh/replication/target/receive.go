@@ -62,6 +62,7 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 		no = svc.Runs.Replace(ctx, r.run) // end the previous run first, so that the answer includes its commit
 	}
 	if no != nil {
+		r.noteRefusal(no)
 		r.refuse(ctx, no)
 		return
 	}
@@ -70,6 +71,7 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 		full = r.fail(ctx, err)
 	} else {
 		svc.shortages.Clear(r.route())
+		svc.Inventory.NoteAdmission(r.route())
 	}
 	svc.Ended(ctx, r.run)
 	_, postponed := svc.postponed.LoadAndDelete(r.replicaID())
@@ -238,6 +240,7 @@ func (r *receiving) accept(ctx context.Context) error {
 		return err
 	}
 	r.svc.shortages.Clear(r.route())
+	r.svc.Inventory.NoteAdmission(r.route())
 	rec := r.run.Stored()
 	rec.State, rec.Kind, rec.Parent, rec.EstimateBytes = state.Sending, contact.RunKind(b.Parent), b.Parent, b.EstimateBytes
 	rec.Snapshot, rec.SnapshotUUID = btrfs.SnapshotName(b.Taken), b.Snapshot

@@ -32,6 +32,7 @@ func (r *receiving) interrupt(ctx context.Context) {
 func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 	log, no := r.svc.Log.With("peer", r.in.Peer().Short(), "task", r.offer.Task, "run", r.offer.Run), runs.RefusalOf(ctx, err)
 	r.noteShortage(no)
+	r.noteRefusal(no)
 	var unrecorded error
 	switch rec := r.run.Stored(); {
 	case rec.State.Final():
@@ -58,6 +59,12 @@ func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 	}
 	r.refuse(ctx, no)
 	return !r.begin.Snapshot.IsZero() && (no.Code == wire.NoSpace || no.Code == wire.QuotaExceeded)
+}
+
+// noteRefusal lets the status of this appliance show a refusal, which has no run in the history.
+func (r *receiving) noteRefusal(no *wire.Refusal) {
+	why := r.failure(r.run.Stored(), no)
+	r.svc.Inventory.NoteRefusal(r.route(), state.Run{State: state.Failed, Code: why.Code, Args: why.Args})
 }
 
 // failure returns the error for the history, worded as the source words it.

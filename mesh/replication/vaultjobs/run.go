@@ -52,6 +52,9 @@ func (svc *Service) Begin(ctx context.Context, t state.Task) (*Session, error) {
 	if stored := v.State(); stored.StoredOn == t.Pool {
 		return nil, fail.VaultOnSource(string(stored.Location), t.PoolName)
 	}
+	if v.View().Evidence.Unchecked { // its first check has waited for a task
+		svc.Vaults.RequestAttention()
+	}
 	s := &Session{svc: svc, vault: v, task: t}
 	if replica, exists := v.Replica(t.Replica()); exists {
 		if s.entries, err = svc.Catalog.In(pool).ReplicaEntries(replica); err != nil {

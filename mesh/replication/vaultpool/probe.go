@@ -161,6 +161,9 @@ func (v *Vault) contact(ctx context.Context) (string, error) {
 		return "", cmp.Or(context.Cause(ctx), err)
 	}
 	slices.Sort(names)
+	if err := v.findServedDirectory(ctx, names); err != nil {
+		return "", cmp.Or(context.Cause(ctx), err)
+	}
 	if err := v.measureSpace(ctx); err != nil {
 		return "", err
 	}
@@ -172,7 +175,7 @@ func (v *Vault) measureSpace(ctx context.Context) error {
 	terms, _ := v.Terms() // zero unless the vault is at a friend's
 	space := SpaceAtFriend(terms)
 	inMemory := terms.InMemory
-	var serverMount string
+	serverMount := v.Status().serverMount
 	if server, isSSH := impatient(v.storage).(*sftp.Client); isSSH {
 		measured, err := server.FileSystem(ctx)
 		if err != nil {
@@ -185,7 +188,7 @@ func (v *Vault) measureSpace(ctx context.Context) error {
 	}
 	err := v.inLocalFileSystem(ctx, serverMount, func(path string) error {
 		inMemory = backend.IsInMemory(path)
-		if path == serverMount { // the server has measured it
+		if path == serverMount { // measuring it is up to the server
 			return nil
 		}
 		free, total, err := backend.NewDir(path).Space(ctx)

@@ -3,8 +3,6 @@ package apiview
 import (
 	"time"
 
-	"btrmesh/certs"
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state"
@@ -12,17 +10,11 @@ import (
 
 // failureOf returns the failure of t that no success has followed, or nil. It does not depend on what t is doing now.
 func (svc *Service) failureOf(t state.Task, lag time.Duration, isLagKnown bool) *control.TaskFailure {
-	if t.FailedRun == 0 || !t.Enabled {
-		return nil
-	}
-	failed, err := state.Read(svc.Store, func(tx *state.Tx) (state.Run, error) {
-		run, _, err := tx.Run(state.Send, certs.ID{}, t.Name, t.FailedRun)
-		return run, err
-	})
+	failed, stands, err := svc.Inventory.StandingFailure(t)
 	if err != nil {
 		svc.Log.Error("failed run not read", "task", t.Name, "err", err)
 	}
-	if failed.Code == problem.CodePoolAbsent && t.MayBeAway() { // its disk was unplugged before a probe had noticed
+	if !stands {
 		return nil
 	}
 	failure := &control.TaskFailure{Run: t.FailedRun, Code: failed.Code}

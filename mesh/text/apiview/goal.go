@@ -1,13 +1,13 @@
 package apiview
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -29,39 +29,32 @@ func (svc *Service) goalProblem(p health.Protection) (problem string, fix hint.H
 	if p.Goal.IsShort() {
 		return count + p.Goal.Shortage, hint.First(p.Goal.Hint, show)
 	}
-	for _, t := range p.Tasks {
-		if slices.ContainsFunc(p.Copies, func(c health.Copy) bool { return c.Route() == t.Route() && c.IsCurrent() }) {
+	for _, c := range p.AllCopies() {
+		if c.IsCurrent() || !slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Route() == c.Route() }) {
 			continue
 		}
-		target := svc.Peers.NameOf(t.Target)
-		if vault, isVault := model.VaultOf(t.TargetPool); isVault {
+		target := svc.Peers.NameOf(c.ID.Holder)
+		if vault, isVault := model.VaultOf(c.PoolName); isVault {
 			target = "vault " + vault
 		}
-		if t.Target != svc.Me && !svc.Peers.Get(t.Target).Online {
+		if c.ID.Holder != svc.Me && !svc.Peers.Get(c.ID.Holder).Online {
 			return count + target + " is offline", hint.Ping.For(target)
 		}
-		return count + cmp.Or(copyDefect(p, t, target), t.Failure, target+" has no current copy yet"),
-			svc.On(p.Share.Appliance, hint.TaskShow.For(t.Name))
+		return count + svc.copyDefect(c, target), svc.On(p.Share.Appliance, hint.TaskShow.For(c.Writer.Name))
 	}
 	return count + "one of its tasks is disabled", svc.On(p.Share.Appliance, hint.TaskList.Switch("--disabled"))
 }
 
-// copyDefect says why the copy that t writes on target does not count, whatever its age. It may return "".
-func copyDefect(p health.Protection, t inventory.Task, target string) string {
-	for _, c := range p.Copies {
-		switch {
-		case c.Route() != t.Route():
-		case c.State == inventory.Promoted:
-			return "the copy on " + target + " was made live"
-		case c.State == inventory.Damaged:
-			return "the copy on " + target + " is damaged"
-		case c.State == inventory.Unconfirmed:
-			return "the recovery key of " + target + " is not confirmed"
-		case c.State == inventory.Modified:
-			return "the copy on " + target + " was modified"
-		case len(c.Missing) > 0:
-			return "the copy on " + target + " has missing or damaged nested subvolumes: " + btrfs.Some(c.Missing)
-		}
+// copyDefect says why the copy on target does not count.
+func (svc *Service) copyDefect(c health.Copy, target string) string {
+	switch state := c.Health.State; state {
+	case control.CopyCopying:
+		return target + " has no current copy yet"
+	case control.CopyRefused, control.CopyFailed:
+		return svc.copyText(c)
+	case control.CopyPromoted:
+		return "the copy on " + target + " was made live"
+	default:
+		return "the copy on " + target + " is " + string(state) + ", because " + svc.copyText(c)
 	}
-	return ""
 }

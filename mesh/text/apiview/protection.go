@@ -1,16 +1,12 @@
 package apiview
 
 import (
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/quantity"
-	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
@@ -23,79 +19,6 @@ func Level(s health.Severity) string {
 	return [...]string{health.OK: "", health.Degraded: control.Degraded, health.Critical: control.Critical}[s]
 }
 
-// maxNamed limits the shares that the headline names.
-const maxNamed = 10
-
-// Verdict returns the headline for the assessed shares. It counts each part, as scripts expect.
-func Verdict(assessed []health.Protection) control.Verdict {
-	return verdictOn(health.Subvolumes(assessed))
-}
-
-func verdictOn(shares []health.Protection) control.Verdict {
-	var names []string
-	namesakes := map[string]int{}
-	worst, problem := health.OK, "without an up-to-date copy"
-	for _, p := range shares {
-		if p.Severity == health.OK {
-			continue
-		}
-		namesakes[p.Name]++
-		names, worst = append(names, p.Name), max(worst, p.Severity)
-		if p.Status != health.Pending && p.Status != health.NoCopy && p.Status != health.Late {
-			problem = "at risk"
-		}
-	}
-	total := quantity.Count(int64(len(shares)), "replicated share")
-	switch {
-	case len(shares) == 0:
-		return control.Verdict{Level: control.Note, Text: "nothing is replicated yet"}
-	case len(names) > 0:
-		count := len(names)
-		slices.Sort(names)
-		names = slices.Compact(names)
-		for i, name := range names {
-			if n := namesakes[name]; n > 1 {
-				names[i] = fmt.Sprintf("%s (%d of that name)", name, n)
-			}
-		}
-		if len(names) > maxNamed {
-			names = append(names[:maxNamed], "…")
-		}
-		return control.Verdict{Level: Level(worst), Text: fmt.Sprintf("%d of %s %s: %s", count, total, problem, strings.Join(names, ", "))}
-	case slices.ContainsFunc(shares, isAway):
-		return awayVerdict(shares)
-	case len(shares) == 1:
-		return control.Verdict{Text: "the replicated share is safe"}
-	case len(shares) == 2:
-		return control.Verdict{Text: "both replicated shares are safe"}
-	default:
-		return control.Verdict{Text: "all " + total + " are safe"}
-	}
-}
-
-func isAway(p health.Protection) bool { return p.Status == health.Away }
-
-// awayVerdict gives the age of the oldest copy that a share relies on.
-func awayVerdict(shares []health.Protection) control.Verdict {
-	away := seq.Filter(shares, isAway)
-	var age time.Duration
-	for _, p := range away {
-		age = max(age, p.BestCopy().Age)
-	}
-	copied := " last copied " + quantity.Ago(age.Round(time.Second))
-	text := "the replicated shares were" + copied
-	switch {
-	case len(away) == 1:
-		text = "share " + away[0].Name + " was" + copied
-	case len(away) < len(shares):
-		text = quantity.Count(int64(len(away)), "share") + " were" + copied
-	}
-	if len(away) < len(shares) {
-		text += "; the rest is safe"
-	}
-	return control.Verdict{Text: text, Away: true}
-}
-
 // Protection renders the assessment of a share.
 func (svc *Service) Protection(p health.Protection) control.Protection {
 	shown := control.Protection{
@@ -105,23 +28,13 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 		WantedCopies: int64(p.Goal.Wanted), CurrentCopies: int64(p.CurrentCopies()), PartOf: p.PartOf, ShareID: p.RootID,
 	}
 	for _, c := range p.Copies {
-		one := control.Copy{
-			Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Replica: c.Address, State: string(c.State),
-			Late: c.Lateness != health.OK, Offline: c.Offline, SeenAt: c.ObservedAt, VerifiedAt: c.VerifiedAt, OldestAt: c.OldestAt,
-			Stopped: c.Stopped, Ignore: string(c.Ignored.Patterns), IgnoreCaches: c.Ignored.Caches, IgnoredUncopied: c.IgnoredUncopied,
-			Unverified: c.Unverified,
-		}
-		if c.Away {
-			one.Away = true
-			one.Late = c.Overdue
-		}
-		if c.State == inventory.Intact && !c.IsWhole() {
-			one.State = control.CopyIncomplete
-		}
-		if !c.AsOf.IsZero() {
-			one.AgeSeconds = new(c.Age.Seconds())
-		}
-		shown.Copies = append(shown.Copies, one)
+		shown.Copies = append(shown.Copies, svc.copyOf(c))
+	}
+	for _, c := range p.Lacking {
+		shown.Lacking = append(shown.Lacking, control.Copy{Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Health: svc.CopyHealth(c)})
+	}
+	if p.Status == health.Paused {
+		shown.Hints = svc.Adviser.ForPaused(p)
 	}
 	return shown
 }
@@ -170,15 +83,6 @@ func (svc *Service) SourceName(p health.Protection) string {
 	return name
 }
 
-// offlineCopy returns the best of the copies that cannot be confirmed. A disk that is away as planned is not the problem.
-func offlineCopy(p health.Protection) health.Copy {
-	unplanned := slices.DeleteFunc(slices.Clone(p.Copies), func(c health.Copy) bool { return !c.Offline || c.Excused })
-	if len(unplanned) > 0 {
-		p.Copies = unplanned
-	}
-	return p.BestCopy()
-}
-
 func (svc *Service) lastSeen(c health.Copy) string {
 	return "offline, last seen " + quantity.Ago(svc.Now().Sub(c.ObservedAt))
 }
@@ -196,12 +100,12 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		if best.Offline {
 			text += " (" + svc.lastSeen(best) + ")"
 		}
-		if best.Behind {
+		if best.LacksChange() {
 			text += ", and a run has failed to copy the later changes"
 		}
-		return text
+		return text + svc.refusalNote(p)
 	case health.Offline:
-		lost := offlineCopy(p)
+		lost := p.OfflineCopy()
 		return "has its copy on " + svc.Place(lost.Copy) + ", which is " + svc.lastSeen(lost)
 	case health.Incomplete:
 		if len(p.Omits) == 0 {
@@ -255,6 +159,6 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		}
 		return "was lost with its appliance; the only copy is on " + svc.Place(best.Copy)
 	default:
-		return "has no intact copy"
+		return "has no intact copy" + svc.refusalNote(p)
 	}
 }

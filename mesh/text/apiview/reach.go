@@ -41,6 +41,14 @@ func (svc *Service) Unreachable(id certs.ID) control.Condition {
 	return c
 }
 
+// SilentHints returns the hints for a member that does not answer.
+func SilentHints(name string) hint.List { return hint.List{hint.Ping.For(name), AddressHint(name)} }
+
+// AddressHint returns the hint for a member that may have moved.
+func AddressHint(name string) hint.Hint {
+	return hint.ApplianceAddress.For(name, "add").ForBlank("HOST").Intro("if its address has changed")
+}
+
 // ExplainUnreachable gives the error of a request the cause and the hints of Unreachable, if that applies.
 func (svc *Service) ExplainUnreachable(id certs.ID, err error) error {
 	failure := *problem.AsError(err)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/hint"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -14,14 +13,15 @@ import (
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 )
 
 // Replica renders a local replica.
-func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) control.Replica {
+func (svc *Service) Replica(r inventory.Replica, tree *sharetree.Tree) control.Replica {
 	newest, now := r.Newest(), svc.Now()
 	c := svc.Inventory.Describe(r, now)
-	writer, reported := inv.Writer(r.Route())
+	writer, reported := tree.Writer(r.Route())
 	if reported {
 		c.Settings = writer.Settings
 	}
@@ -43,44 +43,48 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 	if live, running := svc.Runs.Get(runs.Key{Side: state.Receive, Peer: r.ID.Source, Task: shown.Task}); running {
 		shown.Progress = new(svc.Run(live.Record()))
 	}
-	lag, known := plan.Lag(inv.AsOf(c), now)
+	lag, known := plan.Lag(tree.AsOf(c), now)
 	if known {
 		shown.LagSeconds = new(lag.Seconds())
 	}
-	late := c.Settings.EverySeconds > 0 && health.Lateness(lag, c.Settings) != health.OK
-	source, _ := inv.Member(r.ID.Source)
-	removal, removed := svc.Members.Removed(r.ID.Source)
-
-	switch {
-	case c.State == inventory.Promoted:
-		day := r.Promoted.At.In(svc.Zone()).Format(time.DateOnly)
-		shown.State, shown.Reason = control.StatePromoted, "became the share "+r.Promoted.Share+" on "+day
-	case c.State == inventory.Modified:
-		shown.State, shown.Reason = control.StateRefused, "made writable by hand: "+newest.Problem
-	case shown.Progress != nil:
-		shown.State = control.StateReceiving
-	case c.State == inventory.Damaged && c.Repairable:
-		shown.State, shown.Reason = control.StateFailed, hint.ReplicaRepair.For(r.Address).Intro("it is damaged").String()
-	case c.State == inventory.Damaged:
-		shown.State, shown.Reason = control.StateFailed, hint.ReplicaVerify.For(r.Address).Switch("--deep").Intro("it is damaged").String()
-	case removed:
-		shown.State, shown.Reason = control.StateDisabled, r.From+" was "+removal
-	case reported && !writer.Phase.Runs():
-		shown.State, shown.Reason = control.StateDisabled, "its task is disabled on "+r.From
-	case late && svc.awaitsFirstReport(source.At, c):
-		// After a crash, only the source knows about recent checks.
-		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+" to report after the restart"
-	case late && c.Settings.MayBeAway() && !health.IsOverdue(lag, c.Settings):
-		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+" to bring the disk up to date"
-	case late:
-		shown.State, shown.Reason = control.StateLate, "no recent run from "+r.From
-	default:
-		shown.State = control.StateOK
+	held := health.OfReplica(tree, c, now)
+	shown.Health = svc.CopyHealth(held)
+	if source, _ := tree.Member(r.ID.Source); held.Health.State == control.CopyLate && svc.awaitsFirstReport(source.At, c) {
+		shown.Health = control.CopyHealth{State: control.CopyUnknown, Reason: control.ReasonNoReport, Text: r.From + " has not reported yet"}
+	}
+	shown.State = replicaState(shown.Health, shown.Progress != nil)
+	shown.Reason = shown.Health.Text
+	if c.State == inventory.Modified {
+		shown.Reason = "made writable by hand: " + newest.Problem
+	}
+	if c.State == inventory.Promoted {
+		shown.Reason = "became the share " + r.Promoted.Share + " on " + r.Promoted.At.In(svc.Zone()).Format(time.DateOnly)
 	}
 	if shown.Reason == "" && cmp.Or(r.Label.Name, r.Share) != r.Share {
 		shown.Reason = "the share was renamed to " + r.Label.Name
 	}
 	return shown
+}
+
+// replicaState returns the word that scripts know for the state of a copy.
+func replicaState(h control.CopyHealth, isReceiving bool) control.State {
+	switch {
+	case h.State == control.CopyPromoted:
+		return control.StatePromoted
+	case h.Reason == control.ReasonModified:
+		return control.StateRefused
+	case isReceiving:
+		return control.StateReceiving
+	case h.State == control.CopyCurrent:
+		return control.StateOK
+	case h.State == control.CopyDamaged:
+		return control.StateFailed
+	case h.State == control.CopyPaused, h.Reason == control.ReasonSourceRemoved:
+		return control.StateDisabled
+	case h.State == control.CopyCopying, h.Reason == control.ReasonNoReport:
+		return control.StateWaiting
+	}
+	return control.State(h.State)
 }
 
 // Guard renders the guard setting of a replica as it is typed.
@@ -98,6 +102,7 @@ func Guard(s model.GuardSetting) string {
 }
 
 // awaitsFirstReport reports whether the source of c last reported before the daemon started, and is not late yet.
+// After a crash, only the source knows about recent checks.
 func (svc *Service) awaitsFirstReport(reportedAt time.Time, c inventory.Copy) bool {
 	now := svc.Now()
 	started := wallclock.FromMonotonic(svc.Started, now)

@@ -48,10 +48,12 @@ func (svc *Service) Task(t state.Task) control.Task { return svc.task(t, svc.tre
 // treeFor derives the tree only from the reports of both ends of the tasks.
 func (svc *Service) treeFor(tasks ...state.Task) *sharetree.Tree {
 	isTarget := map[certs.ID]bool{}
+	hasRelay := false // its copy is as old as the share on a third member
 	for _, t := range tasks {
 		isTarget[t.Target] = true
+		hasRelay = hasRelay || lifecycle.KindOf(t) == lifecycle.Relay
 	}
-	return sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return isTarget[id] }))
+	return sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return isTarget[id] || hasRelay }))
 }
 
 // Lateness judges the lag of a task. One without a lag is not late, and one to a rotating disk only if that is overdue.
@@ -59,15 +61,12 @@ func Lateness(t control.Task) health.Severity {
 	if t.LagSeconds == nil {
 		return health.OK
 	}
-	lag := quantity.Seconds(*t.LagSeconds)
-	switch {
-	case !t.MayBeAway():
-		return health.Lateness(lag, t.TaskSettings)
-	case health.IsOverdue(lag, t.TaskSettings):
-		return health.Degraded
-	default:
-		return health.OK
-	}
+	return health.LatenessOfTask(quantity.Seconds(*t.LagSeconds), t.TaskSettings)
+}
+
+// IsLate reports whether an enabled task is behind its schedule, or its copy is late for another reason.
+func IsLate(t control.Task) bool {
+	return t.Enabled && (Lateness(t) != health.OK || t.Health.State == control.CopyLate)
 }
 
 // removedTargetHints returns the commands that replace a task to a removed appliance. A policy replaces its own tasks
@@ -183,6 +182,29 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 		shown.QueuePosition = step.Position
 		shown.ReasonHasNextAt = step.Kind == plan.Wait && !step.Until.IsZero()
 	}
+	if t.LocalOnly || entry.Kind == lifecycle.Restore {
+		return shown
+	}
+	return svc.withHealth(shown, tree, svc.Inventory.Live(tree.Inventory, t))
+}
+
+// withHealth adds the state of the copy of a task. That replaces StateOK if the copy has a problem.
+func (svc *Service) withHealth(shown control.Task, tree *sharetree.Tree, live inventory.Task) control.Task {
+	shown.Health = svc.CopyHealth(health.OfTask(tree, live, svc.Now()))
+	if shown.State == control.StateOK && shown.Health.State.IsProblem() {
+		shown.State = control.State(shown.Health.State)
+		shown.Reason = shown.Health.Text
+		if shown.Failure != nil {
+			shown.Code = shown.Failure.Code
+			shown.Hints = shown.Failure.Hints
+		}
+	}
+	if room := svc.RoomHints(live); len(room) > 0 {
+		shown.Hints = shown.Hints.Append(room...)
+		if shown.Failure != nil {
+			shown.Failure.Hints = shown.Failure.Hints.Append(room...)
+		}
+	}
 	return shown
 }
 
@@ -223,7 +245,7 @@ func (svc *Service) lastEnded(t state.Task) *state.Run {
 	return last
 }
 
-// TaskState returns the state of a task and its reason. A current obstacle takes precedence
+// TaskState says what the scheduler does with a task, and why. A current obstacle takes precedence
 // over an earlier failure.
 func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, string) {
 	if step.Running && !running { // the run has ended since the plan was made
@@ -244,7 +266,7 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 		return control.StateSending, ""
 	case !t.Enabled:
 		return control.StateDisabled, ""
-	case failed && isPermanent(last.Code):
+	case failed && inventory.FaultOf(*last).IsRefusal():
 		return control.StateRefused, why
 	case step.Kind == plan.Pause && (!known || !plan.Late(lag, every)):
 		return control.StatePaused, strings.TrimPrefix(step.Reason, "paused ")
@@ -260,14 +282,4 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 		return control.StateWaiting, why
 	}
 	return control.StateOK, ""
-}
-
-// isPermanent reports whether a failure needs action by an operator.
-func isPermanent(code string) bool {
-	switch code {
-	case problem.CodeNotGranted, problem.CodePoolNotFound, problem.CodeNoSpace, problem.CodeQuotaExceeded,
-		problem.CodeReplicaModified, problem.CodeReplicaPromoted, problem.CodeNoCommonSnapshot, problem.CodePeerRemoved:
-		return true
-	}
-	return false
 }

@@ -73,6 +73,7 @@ var checks = []check{
 		codes: []string{
 			warning.CodeOf(problem.CodeNotGranted), warning.CodeOf(problem.CodePoolNotFound),
 			warning.CodeOf(problem.CodeQuotaExceeded),
+			apiview.CodeOfRefusal(control.ReasonNotGranted), apiview.CodeOfRefusal(control.ReasonQuota),
 		},
 	},
 	{

@@ -11,35 +11,30 @@ import (
 
 // Place sums up the copies in one pool.
 type Place struct {
-	Name       string        // APPLIANCE:POOL
-	Shares     int64         // that have or should have a copy there, each with its nested subvolumes
-	State      control.State // the worst of its copies, for colouring
-	Text       string        // "ok", "offline" or "10 ok, 2 sending"
-	LagSeconds *float64      // the age of its oldest copy
+	Name       string            // APPLIANCE:POOL
+	Shares     int64             // that have or should have a copy there, each with its nested subvolumes
+	State      control.CopyState // the worst of its copies
+	Text       string            // "ok", "late" or "10 ok, 2 copying"
+	LagSeconds *float64          // the age of its oldest copy
 	FreeBytes  *int64
 }
 
-const (
-	stateOffline control.State = "offline"
-	stateStopped control.State = "stopped"
-)
-
 // Places returns the places that hold copies or are the target of a local task, those with a problem first.
 func Places(st control.Status) []Place {
-	states := map[string]map[subvolume]control.State{}
+	states := map[string]map[subvolume]control.CopyState{}
 	lags := map[string]*float64{}
-	note := func(place string, of subvolume, state control.State) {
+	note := func(place string, of subvolume, state control.CopyState) {
 		if states[place] == nil {
-			states[place] = map[subvolume]control.State{}
+			states[place] = map[subvolume]control.CopyState{}
 		}
 		states[place][of] = state
 	}
 	rows := map[subvolume]control.Protection{}
-	for _, p := range st.Protection {
+	for _, p := range st.Shown() {
 		rows[subvolume{p.Appliance, p.Pool, p.Share}] = p
-		for _, c := range p.Copies {
+		for _, c := range p.AllCopies() {
 			place := c.Appliance + ":" + c.Pool
-			note(place, subvolume{p.Appliance, p.Pool, p.Share}, copyState(c))
+			note(place, subvolume{p.Appliance, p.Pool, p.Share}, c.Health.State)
 			if c.AgeSeconds != nil && (lags[place] == nil || *c.AgeSeconds > *lags[place]) {
 				lags[place] = c.AgeSeconds
 			}
@@ -53,14 +48,8 @@ func Places(st control.Status) []Place {
 		}
 		row.PartOf = cmp.Or(row.PartOf, t.PartOf) // after a failover, a part may be assessed without its share
 		rows[of] = row
-		known := states[Destination(t)][of]
-		// The copy of a relay is listed under the original share.
-		switch {
-		case !t.Enabled || t.LocalOnly || t.Relay:
-		case t.Failure != nil && t.State == control.StateAway:
-			note(Destination(t), of, t.Failure.State)
-		case known == "" || known == control.StateOK:
-			note(Destination(t), of, t.State)
+		if t.Enabled && !t.Relay && t.Health.State != "" { // the copy of a relay is listed under the original share
+			note(Destination(t), of, t.Health.State)
 		}
 	}
 	var places []Place
@@ -76,63 +65,36 @@ func Places(st control.Status) []Place {
 		}
 		places = append(places, place)
 	}
-	slices.SortFunc(places, func(a, b Place) int { return cmp.Or(urgency(b.State)-urgency(a.State), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(places, func(a, b Place) int { return cmp.Or(b.State.Compare(a.State), cmp.Compare(a.Name, b.Name)) })
 	return places
-}
-
-func copyState(c control.Copy) control.State {
-	switch {
-	case c.Away && c.Late:
-		return control.StateLate
-	case c.Away:
-		return control.StateAway
-	case c.Offline:
-		return stateOffline
-	case c.State != control.CopyIntact:
-		return control.State(c.State)
-	case c.Stopped:
-		return stateStopped
-	case c.Late:
-		return control.StateLate
-	}
-	return control.StateOK
 }
 
 type subvolume struct{ appliance, pool, name string }
 
 // summarize gives each share the worst state of its subvolumes.
-func summarize(states map[subvolume]control.State, rows map[subvolume]control.Protection) Place {
-	worstFirst := func(a, b string) int {
-		return cmp.Or(urgency(control.State(b))-urgency(control.State(a)), cmp.Compare(a, b))
-	}
+func summarize(states map[subvolume]control.CopyState, rows map[subvolume]control.Protection) Place {
 	var held []control.Protection
 	for of := range states {
-		row := rows[of]
-		row.State = string(states[of])
-		held = append(held, row)
+		held = append(held, rows[of])
 	}
-	var words []string
+	var worst []control.CopyState
 	for _, parts := range sharecount.Assessed(held) {
-		worst := slices.MinFunc(parts, func(a, b control.Protection) int { return worstFirst(a.State, b.State) })
-		words = append(words, worst.State)
+		var state control.CopyHealth
+		for _, p := range parts {
+			state = state.Worse(control.CopyHealth{State: states[subvolume{p.Appliance, p.Pool, p.Share}]})
+		}
+		worst = append(worst, state.State)
 	}
-	slices.SortFunc(words, worstFirst)
-	place := Place{Shares: int64(len(words)), State: control.State(words[0]), Text: Counts(words)}
+	slices.SortFunc(worst, func(a, b control.CopyState) int { return b.Compare(a) })
+	words := make([]string, len(worst))
+	for i, state := range worst {
+		words[i] = CopyWord(state)
+	}
+	place := Place{Shares: int64(len(words)), State: worst[0], Text: Counts(words)}
 	if words[0] == words[len(words)-1] {
 		place.Text = words[0]
 	}
 	return place
-}
-
-func urgency(state control.State) int {
-	switch state {
-	case control.StateOK:
-		return 0
-	case control.StateSending, control.StateWaiting, control.StatePaused, control.StatePromoted, control.StateAway, stateStopped:
-		return 1
-	default:
-		return 2
-	}
 }
 
 // Span says how far back a share can be restored: "31 snapshots, back to 2026-11-23 10:00:00".

@@ -11,19 +11,26 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-// CopyNote describes a copy apart from its place and age. It is empty for an
-// intact, current copy that was never verified, unless it continues that of another tool.
+// CopyWord returns the word of a terminal for the state of a copy.
+func CopyWord(state control.CopyState) string {
+	if state == control.CopyCurrent {
+		return string(control.StateOK)
+	}
+	return string(state)
+}
+
+// Health describes the state of a copy with its reason: "late: nas-c is offline".
+func Health(h control.CopyHealth) string { return CopyWord(h.State) + Prefixed(": ", h.Text) }
+
+// CopyNote describes a copy apart from its place and age. It is empty for a
+// current copy that was never verified, unless it continues that of another tool.
 func CopyNote(c control.Copy, now time.Time) string {
 	var notes []string
-	if c.State != control.CopyIntact {
-		notes = append(notes, c.State)
-	} else if c.Late {
-		notes = append(notes, "late")
+	if c.Health.State != control.CopyCurrent {
+		notes = append(notes, CopyWord(c.Health.State))
 	}
-	if c.Away {
-		notes = append(notes, "away, last seen "+quantity.Ago(now.Sub(c.SeenAt)))
-	} else if c.Offline {
-		notes = append(notes, "offline, last seen "+quantity.Ago(now.Sub(c.SeenAt)))
+	if c.Offline {
+		notes = append(notes, "last seen "+quantity.Ago(now.Sub(c.SeenAt)))
 	}
 	if c.Unverified {
 		notes = append(notes, "not verified yet")
@@ -36,7 +43,7 @@ func CopyNote(c control.Copy, now time.Time) string {
 // Copies lists the copies of a share with their ages.
 func Copies(p control.Protection, now time.Time) string {
 	var list []string
-	for _, c := range p.Copies {
+	for _, c := range p.AllCopies() {
 		list = append(list, fmt.Sprintf("%s:%s (%s%s)", c.Appliance, c.Pool, Lasting(c.AgeSeconds),
 			Prefixed(", ", CopyNote(c, now))))
 	}
@@ -46,10 +53,10 @@ func Copies(p control.Protection, now time.Time) string {
 // codeTakenOver is the code of the note about a writable share that is live on another appliance.
 const codeTakenOver = "share.taken_over"
 
-// Caveat returns the clause that follows a verdict of "safe" while there are problems, such as a place that refuses new
+// Caveat returns the clause that follows a verdict without a share at risk while there are problems, such as a place that refuses new
 // data although its copies are still current. It is empty for any other verdict.
 func Caveat(st control.Status) string {
-	if st.Verdict.Level != "" || st.Verdict.Away {
+	if st.Verdict.Level != "" {
 		return ""
 	}
 	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.NeedsAttention() && !c.Expected })
@@ -64,4 +71,15 @@ func Caveat(st control.Status) string {
 	default:
 		return fmt.Sprintf(", but %d problems need attention", len(problems))
 	}
+}
+
+// VaultState returns one word for a vault: its own problem, or else the worst state of its copies.
+func VaultState(v control.Vault) string {
+	isAway := v.Health.State == control.CopyAway
+	isRefused := v.Health.State == control.CopyRefused
+	hasOwnProblem := v.State != control.VaultOK && !isAway && !isRefused
+	if hasOwnProblem || v.Health.State == "" {
+		return string(v.State)
+	}
+	return CopyWord(v.Health.State)
 }

@@ -54,7 +54,7 @@ type placeHistory struct {
 }
 
 func historyOf(st control.Status, place string) (h placeHistory) {
-	for _, p := range st.Protection {
+	for _, p := range st.Shown() {
 		for _, c := range seq.Filter(p.Copies, func(c control.Copy) bool { return c.Appliance+":"+c.Pool == place }) {
 			if c.AgeSeconds != nil && (h.newestAge == nil || *c.AgeSeconds < *h.newestAge) {
 				h.newestAge = c.AgeSeconds

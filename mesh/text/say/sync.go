@@ -13,7 +13,7 @@ import (
 
 // Synced sums up a sync, or its dry run, in one line per place. It leaves the failures to the error.
 func (s Style) Synced(result control.Sync) []string {
-	var places, away []string
+	var places, away, unwell []string
 	shares := map[string][]control.SyncCopy{}
 	bytes := map[string]int64{}
 	for _, c := range result.Copies {
@@ -23,8 +23,12 @@ func (s Style) Synced(result control.Sync) []string {
 		if hasFailedPart(result, c) {
 			continue
 		}
-		if c.Result == control.ResultAway {
+		if c.Result == control.ResultAway && !c.Health.State.IsProblem() {
 			away = append(away, c.Place)
+			continue
+		}
+		if c.Health.State.IsProblem() {
+			unwell = append(unwell, c.Share+" → "+c.Place+" is "+Health(c.Health)+".")
 			continue
 		}
 		place := cmp.Or(c.Place, "local snapshots")
@@ -47,6 +51,7 @@ func (s Style) Synced(result control.Sync) []string {
 			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date, %s copied.", place, count, s.Units.Size(bytes[place])))
 		}
 	}
+	lines = append(lines, unwell...)
 	for _, place := range result.Idle {
 		lines = append(lines, place+" can be unmounted and unplugged.")
 	}

@@ -23,6 +23,8 @@ func (s Style) Task(t control.Task) string {
 		return string(t.Phase)
 	case t.State == control.StateDisabled && !t.ChangedAt.IsZero():
 		return string(t.State) + " " + s.Day(t.ChangedAt)
+	case t.Enabled && t.ShowsHealth():
+		return Health(t.Health)
 	}
 	return withReason(t.State, t.Reason)
 }
@@ -52,7 +54,10 @@ func Replica(r control.Replica) string {
 	if r.State == control.StateReceiving {
 		return string(r.State) + percent(r.Progress)
 	}
-	return withReason(r.State, r.Reason)
+	if r.Health.State == "" { // it was read from a disk, or another release has listed it
+		return withReason(r.State, r.Reason)
+	}
+	return CopyWord(r.Health.State) + Prefixed(": ", r.Reason)
 }
 
 // withReason joins a state and its reason.
@@ -141,12 +146,37 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 	if v.Text == "" {
 		return nil
 	}
-	lines := []string{cmp.Or(v.Headline, v.Text)}
-	if names := sharecount.WithoutTask(v); len(names) > 0 {
+	lines := append([]string{cmp.Or(v.Headline, v.Text)}, pausedLines(v.Paused)...)
+	isPaused := func(address string) bool {
+		return slices.ContainsFunc(v.Paused, func(p control.Protection) bool { return p.Pool+":"+p.Share == address })
+	}
+	if names := slices.DeleteFunc(sharecount.WithoutTask(v), isPaused); len(names) > 0 {
 		lines = append(lines, "not replicated: "+firstNames(names))
 	}
 	if !v.RestoreTestedAt.IsZero() {
 		lines = append(lines, "last restore test "+quantity.Ago(now.Sub(v.RestoreTestedAt)))
+	}
+	return lines
+}
+
+// pausedLines names the paused shares with the ages of their newest copies, and says how to resume the first.
+func pausedLines(paused []control.Protection) []string {
+	var names []string
+	for _, p := range sharecount.Leading(paused, sharecount.OfProtection) {
+		var newest *float64
+		for _, c := range p.Copies {
+			if c.AgeSeconds != nil && (newest == nil || *c.AgeSeconds < *newest) {
+				newest = c.AgeSeconds
+			}
+		}
+		names = append(names, p.Share+" (age "+Lasting(newest)+")")
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	lines := []string{"paused: " + firstNames(names)}
+	for _, resume := range paused[0].Hints {
+		lines = append(lines, "  hint: "+resume.String())
 	}
 	return lines
 }

@@ -174,7 +174,7 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 		list = append(list, apiview.IncompatibleCondition(p))
 	}
 	if p.State == control.Offline && !p.Away {
-		away := apiview.Condition(codeOffline, p.Name, control.Degraded, hint.List{hint.Ping.For(p.Name)},
+		away := apiview.Condition(codeOffline, p.Name, control.Degraded, apiview.SilentHints(p.Name),
 			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
 			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, quantity.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))

@@ -116,6 +116,9 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 			"disk %s:%s %s, and may be away for only %s; %s.", holder, d.Pool, history, input.SecondsText(int64(d.Allowed/time.Second)), action)
 		c.CanWait = true
 		c.Scope.Appliances = []string{holder}
+		for _, t := range d.Tasks {
+			c.Scope.Shares = append(c.Scope.Shares, t.ShareName)
+		}
 		if isAsleep {
 			c.Scope.Cause = control.CauseID{Code: codeOffline, Subject: holder}
 			c.Scope.Effect = true
@@ -130,7 +133,7 @@ func hasOnlyDisksAway(inv *inventory.Inventory, p health.Protection) bool {
 }
 
 // allDisksAway reports each source with shares that are at risk because none of their disks is there.
-// It leaves out the shares that a warning in overdue explains, or that of an offline appliance.
+// It leaves out the shares that a warning in overdue explains, or that of an offline appliance or a failed run.
 func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []control.Condition) (list []control.Condition) {
 	var sources []certs.ID
 	disks := map[certs.ID][]string{}
@@ -138,6 +141,7 @@ func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []c
 	missesTarget := func(t inventory.Task) bool { return inv.IsAsleep(t) && !health.IsAwayAsPlanned(inv, r.Disks, t.Target) }
 	for _, p := range r.Shares {
 		isExplained := slices.ContainsFunc(overdue, func(c control.Condition) bool { return svc.explains(c, inv, p) })
+		isExplained = isExplained || slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return !t.Fault.IsZero() })
 		if isExplained || !slices.Contains(symptoms, p.Status) || !hasOnlyDisksAway(inv, p) || slices.ContainsFunc(p.Tasks, missesTarget) {
 			continue
 		}

@@ -237,7 +237,8 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		scope.Incident = true
 		return scope
 	}
-	behind := slices.DeleteFunc(tasksBehind(p), inv.IsAway) // the disk that is there should have had the copy
+	isExcused := func(t inventory.Task) bool { return inv.IsAway(t) && t.Fault.IsZero() }
+	behind := slices.DeleteFunc(tasksBehind(p), isExcused) // the disk that is there should have had the copy
 	for _, t := range behind {
 		if root := svc.obstacle(list, t, t.Failing); root >= 0 {
 			return effectOf(list[root], scope)
@@ -259,12 +260,15 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	place := svc.Peers.NameOf(behind[0].Target) + ":" + behind[0].TargetPool
 	scope.Cause = control.CauseID{Code: "share." + string(health.Late), Subject: name + " to " + place}
 	scope.Summary = "shares of " + name + " have no current copy on " + place
-	if failure := behind[0].Failure; failure != "" {
+	if failure := cmp.Or(behind[0].Fault.Text, behind[0].Failure); failure != "" {
 		scope.Summary += ": " + strings.TrimSuffix(failure, ".")
 	}
-	if p.Status == health.Offline {
+	switch steps := svc.View.Adviser.ForCause(p); {
+	case p.Status == health.Offline:
 		scope.Summary = "the copies from " + name + " on " + place + " are offline"
-	} else {
+	case len(steps) > 0:
+		scope.CommonHints = steps
+	default:
 		scope.CommonHints = hint.List{svc.View.On(source, hint.TaskList), svc.View.On(source, hint.Sync)}
 	}
 	return scope

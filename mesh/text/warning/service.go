@@ -120,6 +120,7 @@ type Result struct {
 	Appliances []control.Appliance
 	Tasks      []control.Task
 	Shares     []health.Protection
+	Paused     []health.Protection
 	Disks      []health.Disk
 	Conditions []control.Condition // worst first
 
@@ -176,6 +177,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Result, err error) {
 	tree := sharetree.Of(inv)
 	r := Result{Shares: health.AssessTree(tree, svc.Now()), Disks: health.Disks(inv, svc.Now())}
+	r.Paused = health.PausedShares(tree, r.Shares, svc.Now())
 	if r.Appliances, err = svc.View.Appliances(); err != nil {
 		return r, err
 	}
@@ -189,7 +191,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	}
 	canWait := map[btrfs.UUID]bool{} // the alerts about the tasks of these shares
 	for _, p := range r.Shares {
-		mayCatchUp := p.Status == health.Late && p.Severity == health.Degraded && p.BestCopy().Behind // with the next retry
+		mayCatchUp := p.Status == health.Late && p.Severity == health.Degraded && p.BestCopy().LacksChange() // with the next retry
 		canWait[p.Share.Subvolume] = p.Severity == health.OK || mayCatchUp
 	}
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
@@ -200,6 +202,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	r.Shares, unknownOwners = svc.withoutDiskSharers(me, r.Shares)
 	var forgotten []control.Condition
 	r.Shares, forgotten = svc.withoutForgotten(me, r.Shares)
+	svc.addSilentSources(list, r.Shares)
 	svc.offerRemovals(list, r.Appliances, svc.Now())
 	tasks := withStandingFailures(r.Tasks)
 	moves := svc.moveConditions(tree)
@@ -214,7 +217,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv), svc.isolatedVolumes(me),
 		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), svc.placesOnSameDisk(me, inv, r.Shares),
 		failedRecoveryTests(r.RecoveryTests), unknownOwners, forgotten, failedHooks(me, r.Tasks), svc.unverifiedCopies(r.Shares))
-	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
+	r.Conditions = WorstFirst(svc.withRefusals(svc.withShares(list, inv, r.Shares), me, inv))
 	svc.identify(r.Conditions)
 	scopeParts(r.Conditions, tree)
 	svc.publish(r.Conditions, tasks)

@@ -126,7 +126,7 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 		c.Level = control.Critical
 	case t.State == control.StateFailed:
 		c.Code, c.Text = "task.failed", t.Name+" failed"
-	case t.State != control.StateLate || t.MayBeAway():
+	case t.State != control.StateLate || lateness == health.OK:
 		return c, false
 	}
 	return c, true

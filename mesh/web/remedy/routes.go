@@ -14,6 +14,7 @@ type route struct {
 // Labels of the remedies for a mass change.
 const (
 	Changes     = "See what changed"
+	RollBack    = "Roll back…"
 	RollBackTo  = "Roll back to it…"
 	Acknowledge = "This was me…"
 	Routine     = "This is normal for this share…"
@@ -72,7 +73,7 @@ var routes = []route{
 	{hint.Acknowledge.Switch("--newer-work"), "Give it up…", "/?do=acknowledge-newer&from={from}"},
 	{hint.Acknowledge.Switch("--routine"), Routine, "/?do=routine&from={from}&only={*}"},
 	{hint.Acknowledge, Acknowledge, "/?do=acknowledge-all&from={from}&only={*}"},
-	{hint.Rollback.Switch("--before-alarm"), "Roll back…", "/?do=rollback&state=alarm&shares={*}"},
+	{hint.Rollback.Switch("--before-alarm"), RollBack, "/?do=rollback&state=alarm&shares={*}"},
 	{hint.Rollback.Switch("--undo"), "Undo rollback…", "/?do=rollback&state=undo&shares={*}"},
 	{hint.Rollback.Switch("--resume"), "Finish the rollback…", "/?do=rollback&state=resume&shares={*}"},
 	{hint.Rollback.Switch("--to"), RollBackTo, "/?do=rollback&state=time&to={to}&shares={*}"},

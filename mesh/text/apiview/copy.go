@@ -1,0 +1,132 @@
+package apiview
+
+import (
+	"cmp"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/inventory"
+)
+
+// CopyHealth renders the state of a copy.
+func (svc *Service) CopyHealth(c health.Copy) control.CopyHealth {
+	return control.CopyHealth{State: c.Health.State, Reason: c.Health.Reason, Text: svc.copyText(c)}
+}
+
+// fixedReasons explains the reasons that name no appliance.
+var fixedReasons = map[control.CopyReason]string{
+	control.ReasonFirstCopy:        "its first copy is not complete yet",
+	control.ReasonCatchingUp:       "it is catching up",
+	control.ReasonUnplugged:        "its disk is unplugged",
+	control.ReasonMoved:            "its share was handed over",
+	control.ReasonAllIgnored:       "the patterns leave out every file",
+	control.ReasonSameDisk:         "it is on the same disk as the share",
+	control.ReasonInMemory:         "its vault is stored in memory",
+	control.ReasonKeyUnconfirmed:   "the recovery key of its vault is not confirmed",
+	control.ReasonPlaceUnavailable: "its place is unavailable",
+	control.ReasonUnchecked:        "its vault awaits a check",
+	control.ReasonNotRecovered:     "its share has not been recovered",
+	control.ReasonShareGone:        "its share is gone",
+	control.ReasonOverdue:          "its place has been away for too long",
+	control.ReasonSourceUnreadable: "the pool of its share cannot be read",
+	control.ReasonBehind:           "a run has failed to copy the latest changes",
+	control.ReasonCorrupt:          "it has unreadable or altered files",
+}
+
+func (svc *Service) copyText(c health.Copy) string {
+	source := svc.Peers.NameOf(c.ID.Source)
+	holder := svc.Peers.NameOf(c.ID.Holder)
+	reason := c.Health.Reason
+	switch {
+	case c.Health.State == control.CopyPromoted:
+		return "it became the share " + c.Promotion.Name + " on " + holder
+	case c.Health.State == control.CopyMissing:
+		return holder + " no longer has it"
+	case c.Health.State == control.CopyDamaged && reason == control.ReasonModified:
+		return "it was made writable or changed by hand"
+	case reason == control.ReasonHolderRemoved:
+		return holder + " was removed from the mesh"
+	case c.Health.State == control.CopyRefused, c.Health.State == control.CopyFailed:
+		return c.Writer.Fault.Text
+	case reason == control.ReasonMissingParts:
+		return "it lacks the nested subvolumes " + btrfs.Some(c.Missing)
+	}
+	named := map[control.CopyReason]string{
+		control.ReasonAsleep:        holder + " is off",
+		control.ReasonDisabled:      "its task is disabled on " + source,
+		control.ReasonArchived:      "its task is archived on " + source,
+		control.ReasonHolderOffline: holder + " is offline",
+		control.ReasonNoReport:      holder + " has not reported lately",
+		control.ReasonSourceRemoved: "its source is not in the mesh",
+		control.ReasonSourceOffline: "its source is offline",
+		control.ReasonSourceOff:     "the replication service is off on " + source,
+		control.ReasonHolderOff:     "the replication service is off on " + holder,
+		control.ReasonNoRun:         cmp.Or(c.Writer.Failure, "no recent run from "+source),
+	}
+	return cmp.Or(fixedReasons[reason], named[reason])
+}
+
+// copyOf renders a copy that its place has reported.
+func (svc *Service) copyOf(c health.Copy) control.Copy {
+	shown := control.Copy{
+		Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Replica: c.Address, Health: svc.CopyHealth(c), State: string(c.State),
+		Late: c.Lateness != health.OK, Offline: c.Offline, Away: c.Away, Stopped: c.Health.State == control.CopyPaused,
+		SeenAt: c.ObservedAt, VerifiedAt: c.VerifiedAt, OldestAt: c.OldestAt, Unverified: c.Unverified,
+		Ignore: string(c.Ignored.Patterns), IgnoreCaches: c.Ignored.Caches, IgnoredUncopied: c.IgnoredUncopied,
+	}
+	if c.Away {
+		shown.Late = c.IsOverdue()
+	}
+	if c.State == inventory.Intact && !c.IsWhole() {
+		shown.State = string(control.CopyIncomplete)
+	}
+	if !c.AsOf.IsZero() {
+		shown.AgeSeconds = new(c.Age.Seconds())
+	}
+	return shown
+}
+
+// refusalNote continues the sentence about a share with the first refusal of one of its places, or returns "".
+func (svc *Service) refusalNote(p health.Protection) string {
+	all := p.AllCopies()
+	i := slices.IndexFunc(all, health.Copy.IsRefusedByHolder)
+	if i < 0 {
+		return ""
+	}
+	return "; its runs are refused: " + all[i].Writer.Fault.Text
+}
+
+// Refusal is the warning of a holder about a copy that it refuses.
+type Refusal struct {
+	control.Condition
+	Source, Pool, Share string
+	Key                 inventory.ReplicaKey
+	Reason              string
+}
+
+// Refusals reports the copies of other members' shares that this appliance refuses, including first ones.
+func (svc *Service) Refusals(inv *inventory.Inventory) (list []Refusal) {
+	for _, t := range inv.Tasks() {
+		isIncoming := t.Target == svc.Me && t.Share.Appliance != svc.Me && !model.IsVault(t.TargetPool)
+		if !isIncoming || !t.Phase.Runs() || !t.Fault.Reason.IsOfHolder() {
+			continue
+		}
+		source := svc.Peers.NameOf(t.Share.Appliance)
+		c := Condition(CodeOfRefusal(t.Fault.Reason), string(t.Key)+"@"+source+":"+t.TargetPool, control.Degraded,
+			svc.Adviser.ForRefusal(t), "the copy of %s from %s is refused: %s.", t.ShareName, source, t.Fault.Text)
+		c.CanWait = true
+		c.Scope = control.Scope{
+			Cause: control.CauseID{Code: c.Code, Subject: source + " to " + t.TargetPool}, Shares: []string{t.ShareName},
+			Appliances: []string{source}, Summary: "the copies from " + source + " are refused: " + t.Fault.Text,
+			Evidence: string(t.Fault.Reason),
+		}
+		list = append(list, Refusal{Condition: c, Source: source, Pool: t.TargetPool, Share: t.ShareName, Key: t.Key, Reason: t.Fault.Text})
+	}
+	return list
+}
+
+// CodeOfRefusal returns the code of the warning of a holder that refuses a copy.
+func CodeOfRefusal(reason control.CopyReason) string { return "replica." + string(reason) }

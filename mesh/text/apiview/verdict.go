@@ -1,0 +1,107 @@
+package apiview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/internal/quantity"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/health"
+)
+
+// maxNamed limits the shares that the headline names.
+const maxNamed = 10
+
+// Verdict returns the headline for the assessed shares. It counts each part, as scripts expect.
+func Verdict(assessed []health.Protection) control.Verdict {
+	return verdictOn(health.Subvolumes(assessed))
+}
+
+func verdictOn(shares []health.Protection) control.Verdict {
+	var names []string
+	namesakes := map[string]int{}
+	worst, problem := health.OK, "without an up-to-date copy"
+	for _, p := range shares {
+		if p.Severity == health.OK {
+			continue
+		}
+		namesakes[p.Name]++
+		names, worst = append(names, p.Name), max(worst, p.Severity)
+		if p.Status != health.Pending && p.Status != health.NoCopy && p.Status != health.Late {
+			problem = "at risk"
+		}
+	}
+	total := quantity.Count(int64(len(shares)), "replicated share")
+	switch {
+	case len(shares) == 0:
+		return control.Verdict{Level: control.Note, Text: "nothing is replicated yet"}
+	case len(names) > 0:
+		count := len(names)
+		slices.Sort(names)
+		names = slices.Compact(names)
+		for i, name := range names {
+			if n := namesakes[name]; n > 1 {
+				names[i] = fmt.Sprintf("%s (%d of that name)", name, n)
+			}
+		}
+		if len(names) > maxNamed {
+			names = append(names[:maxNamed], "…")
+		}
+		return control.Verdict{Level: Level(worst), Text: fmt.Sprintf("%d of %s %s: %s", count, total, problem, strings.Join(names, ", "))}
+	case slices.ContainsFunc(shares, isAway):
+		return awayVerdict(shares)
+	case len(shares) == 1:
+		return control.Verdict{Text: "the replicated share is safe"}
+	case len(shares) == 2:
+		return control.Verdict{Text: "both replicated shares are safe"}
+	default:
+		return control.Verdict{Text: "all " + total + " are safe"}
+	}
+}
+
+func isAway(p health.Protection) bool { return p.Status == health.Away }
+
+// awayVerdict gives the age of the oldest copy that a share relies on.
+func awayVerdict(shares []health.Protection) control.Verdict {
+	away := seq.Filter(shares, isAway)
+	var age time.Duration
+	for _, p := range away {
+		age = max(age, p.BestCopy().Age)
+	}
+	copied := " last copied " + quantity.Ago(age.Round(time.Second))
+	text := "the replicated shares were" + copied
+	switch {
+	case len(away) == 1:
+		text = "share " + away[0].Name + " was" + copied
+	case len(away) < len(shares):
+		text = quantity.Count(int64(len(away)), "share") + " were" + copied
+	}
+	if len(away) < len(shares) {
+		text += "; the rest is safe"
+	}
+	return control.Verdict{Text: text, Away: true}
+}
+
+// WithPaused adds the paused shares to the verdict on the assessed ones. They are the news if there are no others.
+func (svc *Service) WithPaused(v control.Verdict, assessed, paused []health.Protection) control.Verdict {
+	for _, p := range paused {
+		v.Paused = append(v.Paused, svc.Protection(p))
+	}
+	if len(assessed) > 0 || len(paused) == 0 {
+		return v
+	}
+	var age time.Duration
+	for _, p := range paused {
+		age = max(age, p.BestCopy().Age)
+	}
+	copied := " last copied " + quantity.Ago(age.Round(time.Second))
+	wholes := health.Wholes(paused)
+	v.Text = "all " + quantity.Count(int64(len(wholes)), "replicated share") + " are paused; they were" + copied
+	if len(wholes) == 1 {
+		v.Text = "share " + wholes[0].Name + " is paused; it was" + copied
+	}
+	return v
+}

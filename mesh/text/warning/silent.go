@@ -1,0 +1,41 @@
+package warning
+
+import (
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/seq"
+	"btrmesh/internal/step"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/sharetree"
+)
+
+// addSilentSources adds its own shares to the warning about each member that is offline, and the ways to bring them back.
+func (svc *Service) addSilentSources(list []control.Condition, shares []health.Protection) {
+	for i, c := range list {
+		if c.Code != codeOffline {
+			continue
+		}
+		own := seq.Filter(shares, func(p health.Protection) bool {
+			return svc.Peers.NameOf(p.Share.Appliance) == c.Subject && p.Node.IsInUse()
+		})
+		if len(own) == 0 {
+			continue
+		}
+		var names []string
+		for _, p := range own {
+			names = append(names, p.Name)
+		}
+		roots := sharetree.OfNames(names).RootNames()
+		unavailable := "shares " + btrfs.Some(roots) + " are unavailable."
+		if len(roots) == 1 {
+			unavailable = "share " + roots[0] + " is unavailable."
+		}
+		list[i].Text = strings.TrimSuffix(c.Text, ".") + ", so its " + unavailable
+		list[i].Scope.Shares = append(c.Scope.Shares, names...)
+		if steps := svc.View.Adviser.ForSilentSource(own[0].Share.Appliance, own); len(steps) > 0 {
+			list[i].Hints = c.Hints.Without(step.InviteSuccessor(c.Subject)).Append(steps...)
+		}
+	}
+}

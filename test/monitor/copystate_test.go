@@ -1,0 +1,337 @@
+package monitor
+
+import (
+	"fmt"
+	"io/fs"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/internal/problem"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
+	"btrmesh/state/task"
+	"btrmesh/test/support/btrfstest"
+	"btrmesh/test/support/meshtest"
+	"btrmesh/vault/recoverykey"
+)
+
+// placeKind is a kind of place to which nas-a copies photos.
+type placeKind string
+
+const (
+	onNAS   placeKind = "nas"   // the pool of nas-b
+	onDisk  placeKind = "disk"  // a btrfs disk of nas-b that may be away
+	inVault placeKind = "vault" // on a disk of nas-a that may be away
+)
+
+// oneCopy is the only copy of photos.
+type oneCopy struct {
+	a, b, holder *meshtest.Member
+	kind         placeKind
+	pool, task   string
+	page         string // of the place
+	volume       *meshtest.Volume
+	vault        *meshtest.PlainDisk
+	running      []*meshtest.Member
+}
+
+func withOneCopy(t *testing.T, kind placeKind, test func(c *oneCopy)) {
+	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
+		a, b := f.Nodes[0], f.Nodes[1]
+		c := &oneCopy{a: a, b: b, holder: b, kind: kind, pool: "tank", page: "/places/nas-b", volume: b.Volume, running: f.Nodes}
+		meshtest.PairNodes(a, b)
+		meshtest.SmallShare(a)
+		policy := control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(120))}}
+		switch kind {
+		case onNAS:
+		case onDisk:
+			c.volume = b.AddDisks()[0]
+			c.pool = "usb1"
+			c.page = "/places/nas-b:usb1"
+			_, err := b.AllowPool(b.Ctx(), control.AllowPool{Pool: c.pool, Appliance: "nas-a"})
+			b.Check(err)
+		case inVault:
+			c.vault = a.NewPlainDisk()
+			c.holder = a
+			c.pool = "vault/usb"
+			c.page = "/vaults/usb"
+			_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: c.vault.Path + "/vault", Key: recoverykey.New().Text()})
+			a.Check(err)
+		}
+		if kind != onNAS {
+			policy.Set.AwaySeconds = new(int64(3600))
+		}
+		policy.To = []string{c.holder.Name + ":" + c.pool}
+		a.MustProtect(policy)
+		a.WantSynced()
+		c.task = a.Overview().Send[0].Name
+		test(c)
+	})
+}
+
+func (c *oneCopy) unplug() {
+	if c.kind == inVault {
+		c.vault.Unplug()
+	} else {
+		c.volume.Unmount(fs.ErrNotExist)
+	}
+}
+
+func (c *oneCopy) halt(m *meshtest.Member) {
+	m.Halt()
+	c.running = m.Cluster.Except(m)
+}
+
+func (c *oneCopy) failSync() {
+	c.a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
+	c.a.WantSyncFailure("photos")
+}
+
+func (c *oneCopy) fill() {
+	c.volume.Fake.Inject(fillsUp)
+	c.failSync()
+}
+
+var (
+	everyKind = []placeKind{onNAS, onDisk, inVault}
+	inPools   = []placeKind{onNAS, onDisk}
+)
+
+var copyStateCases = map[string]struct {
+	kinds  []placeKind
+	change func(*oneCopy)
+	want   control.CopyState
+	reason control.CopyReason
+	word   string // on the pages
+	hint   string // in the status of nas-b
+}{
+	"current": {kinds: everyKind, change: func(*oneCopy) {}, want: control.CopyCurrent, word: "Up to date"},
+	"paused": {
+		kinds: everyKind, want: control.CopyPaused, reason: control.ReasonDisabled, word: "Paused", hint: "btrmesh policy enable ",
+		change: func(c *oneCopy) {
+			c.a.MustEditPolicy(control.SetPolicy{Name: c.a.Shown(c.task).Policy, Enabled: new(false)})
+		},
+	},
+	"away": {
+		kinds: []placeKind{onDisk, inVault}, change: (*oneCopy).unplug, want: control.CopyAway, reason: control.ReasonUnplugged, word: "Away",
+	},
+	"late": {
+		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOff, word: "Late", hint: "on nas-a: sudo btrmesh service on",
+		change: func(c *oneCopy) { c.a.SwitchService(false); time.Sleep(4 * time.Minute) },
+	},
+	"overdue": {
+		kinds: []placeKind{onDisk, inVault}, want: control.CopyLate, reason: control.ReasonOverdue, word: "Late",
+		change: func(c *oneCopy) { c.unplug(); time.Sleep(time.Minute); c.a.Cluster.Advance(2 * time.Hour) },
+	},
+	"dead source": {
+		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOffline, word: "Late", hint: "btrmesh failover --all --from nas-a",
+		change: func(c *oneCopy) { c.halt(c.a); time.Sleep(4 * time.Minute) },
+	},
+	"full": {
+		kinds: inPools, change: (*oneCopy).fill, want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused", hint: "btrmesh space",
+	},
+	"full and unplugged": {
+		kinds: []placeKind{onDisk}, change: func(c *oneCopy) { c.fill(); c.unplug() },
+		want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused",
+	},
+	"over quota": {
+		kinds: []placeKind{onNAS}, want: control.CopyRefused, reason: control.ReasonQuota, word: "Refused", hint: "pool allow tank nas-a --quota ",
+		change: func(c *oneCopy) {
+			meshtest.Allow(c.b.T, c.b, control.AllowPool{QuotaBytes: 100 << 10})
+			c.failSync()
+		},
+	},
+	"denied": {
+		kinds: []placeKind{onNAS}, want: control.CopyRefused, reason: control.ReasonNotGranted, word: "Refused", hint: "pool allow tank nas-a",
+		change: func(c *oneCopy) { meshtest.Deny(c.b.T, c.b); c.a.WantSyncFailure("photos") },
+	},
+	"failed": {
+		kinds: everyKind, want: control.CopyFailed, reason: control.ReasonRunFailed, word: "Failed",
+		change: func(c *oneCopy) {
+			c.a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSnapshot, Err: syscall.EIO, Every: true})
+			c.failSync()
+		},
+	},
+	"damaged": {
+		kinds: []placeKind{onNAS}, want: control.CopyDamaged, reason: control.ReasonCorrupt, word: "Damaged",
+		change: func(c *oneCopy) { c.b.DamageReplica("one") },
+	},
+	"asleep": {kinds: []placeKind{onDisk}, change: func(c *oneCopy) { c.halt(c.b) }, want: control.CopyAway, reason: control.ReasonAsleep, word: "Away"},
+	"silent holder": {
+		kinds: []placeKind{onNAS}, want: control.CopyUnknown, reason: control.ReasonHolderOffline, word: "Unknown",
+		change: func(c *oneCopy) { c.halt(c.b) },
+	},
+	"removed source": {
+		kinds: inPools, want: control.CopyOrphaned, reason: control.ReasonSourceRemoved, word: "Orphaned", hint: "btrmesh recover",
+		change: func(c *oneCopy) { c.halt(c.a); c.b.RemoveFromMesh(c.a) },
+	},
+}
+
+func TestCopyState_EveryOutputAgrees(t *testing.T) {
+	for name, want := range copyStateCases {
+		for _, kind := range want.kinds {
+			t.Run(name+"/"+string(kind), func(t *testing.T) {
+				withOneCopy(t, kind, func(c *oneCopy) {
+					want.change(c)
+					time.Sleep(70 * time.Second) // for the probes and the reports
+					for _, m := range c.running {
+						st := m.Overview()
+						for output, got := range c.statesIn(m, st) {
+							if got.State != want.want || got.Reason != want.reason {
+								m.T.Errorf("on %s, %s has %+v", m.Name, output, got)
+							}
+						}
+						c.wantWords(m, st, want.want, want.word)
+						wantSignals(m, st, want.want)
+						if text := fmt.Sprint(st.Warnings, st.Verdict.Paused); m == c.b && !strings.Contains(text, want.hint) {
+							m.T.Errorf("nas-b lacks the hint %q: %s", want.hint, text)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+var copyMetric = regexp.MustCompile(`btrmesh_copy_problem\{.*reason="(\w*)".*state="(\w+)".*\} [01]`)
+
+// statesIn returns the state of the copy in each answer of m that has it.
+func (c *oneCopy) statesIn(m *meshtest.Member, st control.Status) map[string]control.CopyHealth {
+	states := map[string]control.CopyHealth{"status": {}, "metrics": {}}
+	for _, p := range st.Shown() {
+		states["status"] = p.Copies[0].Health
+	}
+	metrics, err := m.Daemon.Metrics.Text(m.Ctx())
+	m.Check(err)
+	if labels := copyMetric.FindStringSubmatch(metrics); labels != nil {
+		states["metrics"] = control.CopyHealth{State: control.CopyState(labels[2]), Reason: control.CopyReason(labels[1])}
+	}
+	for _, r := range st.Receive {
+		states["replica list"] = r.Health
+	}
+	if m != c.a {
+		return states
+	}
+	states["task list"] = st.Send[0].Health
+	shares, err := m.Shares(m.Ctx(), control.Where{})
+	m.Check(err)
+	states["share list"] = shares[0].ReplicatesTo[0].Health
+	for _, v := range st.Vaults {
+		states["vault list"] = v.Health
+	}
+	return states
+}
+
+// wantWords checks the terminal's lines and the pages.
+func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control.CopyState, word string) {
+	lines := []string{say.Places(st)[0].Text}
+	pages := []string{"/", "/shares"}
+	for _, r := range st.Receive {
+		lines = append(lines, say.Replica(r))
+		pages = append(pages, "/receive", "/receive/"+r.Address)
+	}
+	for _, v := range st.Vaults {
+		if state != control.CopyLate { // it is unavailable
+			lines = append(lines, say.VaultState(v))
+		}
+	}
+	if m == c.a {
+		pages = append(pages, "/send", "/pools", "/tasks/"+c.task, "/shares/tank:photos")
+	}
+	isPlace := state != control.CopyPaused || c.kind != onDisk // only a task that runs makes another member's disk a place
+	if m == c.a && isPlace {
+		pages = append(pages, c.page)
+	}
+	if m == c.a && state != control.CopyPaused { // the task is disabled
+		lines = append(lines, say.Style{}.Task(st.Send[0]))
+	}
+	if state == control.CopyRefused {
+		pages = append(pages, "/places")
+	}
+	if state == control.CopyRefused && m == c.b {
+		pages = append(pages, "/receive?failed=yes")
+	}
+	for _, line := range lines {
+		if !strings.HasPrefix(line, say.CopyWord(state)) {
+			m.T.Errorf("%s prints %q", m.Name, line)
+		}
+	}
+	browser := m.Browse()
+	for _, path := range pages {
+		page := browser.Get(path).Body.String()
+		text := meshtest.Text(m.T, page)
+		isOverviewOfShares := path == "/" || strings.HasPrefix(path, "/shares") // these show the age of a current copy
+		isListed := len(st.Receive) > 0 || m == c.a || path != "/shares"
+		if isListed && !strings.Contains(text, word) && (state != control.CopyCurrent || !isOverviewOfShares) {
+			m.T.Errorf("on %s, %s lacks %q: %s", m.Name, path, word, text)
+		}
+		for _, card := range strings.Split(page, `<section class="card cause`)[1:] {
+			card, _, _ = strings.Cut(card, "</section>")
+			if n := strings.Count(card, `class="button`) + strings.Count(card, "<button"); n > 3 {
+				m.T.Errorf("a card of %s has %d buttons: %s", m.Name, n, card)
+			}
+		}
+		if state != control.CopyCurrent && (strings.Contains(text, "Up to date") || strings.Contains(text, "replicated yet")) {
+			m.T.Errorf("on %s, %s says: %s", m.Name, path, text)
+		}
+	}
+	if state.IsProblem() && (m == c.a || len(st.Receive) > 0) {
+		browser.WantText("/shares", "Problems (1)")
+	}
+}
+
+// wantSignals checks that a monitor hears of a problem exactly if there is one.
+func wantSignals(m *meshtest.Member, st control.Status, state control.CopyState) {
+	report, _ := say.Style{}.Report(st, m.Cluster.Now())
+	doctor, err := m.Doctor(m.Ctx(), control.DoctorRequest{Only: "grants,late,replicas,protection"})
+	m.Check(err)
+	for signal, isAlarmed := range map[string]bool{
+		"status --check": st.Exit() != problem.ExitOK,
+		"/healthz":       (&meshtest.Browser{Member: m}).Get("/healthz").Code != http.StatusOK,
+		"the report":     strings.Contains(report, "open problem"),
+		"doctor":         slices.ContainsFunc(doctor, func(c control.Check) bool { return c.Result != control.CheckOK }),
+	} {
+		if isAlarmed != state.IsProblem() {
+			m.T.Errorf("on %s, %s shows a problem: %t; the warnings are %+v", m.Name, signal, isAlarmed, st.Warnings)
+		}
+	}
+}
+
+func TestHeartbeat_StopsWhileAShareIsAtRisk(t *testing.T) {
+	meshtest.WithAlerts(t, func(a *meshtest.Member, check *meshtest.ConfigCheck, receiver *meshtest.AlertReceiver) {
+		for _, shares := range [][]string{nil, {"photos"}} {
+			check.Condition.Store(&control.Condition{Code: "config.odd", Level: control.Degraded, Scope: control.Scope{Shares: shares}})
+			during(receiver, 2*time.Minute)
+			if _, heartbeats := during(receiver, 3*time.Minute); (heartbeats == 0) != (len(shares) > 0) {
+				a.T.Errorf("%d heartbeats during a warning about %q", heartbeats, shares)
+			}
+		}
+	})
+}
+
+func TestHint_FullHolderNamesAMemberWithRoom(t *testing.T) {
+	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
+		a, b, c := f.Nodes[0], f.Nodes[1], f.Nodes[2]
+		meshtest.PairNodes(a, b)
+		meshtest.PairNodes(a, c)
+		meshtest.SmallShare(a)
+		a.Add("photos", b, meshtest.Daily)
+		a.WantSynced()
+		b.Fake.Inject(fillsUp)
+		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
+		a.WantSyncFailure("photos")
+		if len(a.HintsWith("protect tank:photos --to nas-c:tank")) == 0 {
+			a.T.Errorf("the hints are %q", a.HintsWith(""))
+		}
+		b.Halt()
+		time.Sleep(time.Minute)
+		if len(a.HintsWith("appliance address nas-b add")) == 0 {
+			a.T.Errorf("the hints for a silent member are %q", a.HintsWith(""))
+		}
+	})
+}
