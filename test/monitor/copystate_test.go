@@ -114,7 +114,8 @@ var copyStateCases = map[string]struct {
 	"paused": {
 		kinds: everyKind, want: control.CopyPaused, reason: control.ReasonDisabled, word: "Paused", hint: "btrmesh policy enable ",
 		change: func(c *oneCopy) {
-			c.a.MustEditPolicy(control.SetPolicy{Name: c.a.Shown(c.task).Policy, Enabled: new(false)})
+			_, err := c.a.EditPolicy(c.a.Ctx(), control.SetPolicy{Name: c.a.Shown(c.task).Policy, Enabled: new(false)})
+			c.a.Check(err)
 		},
 	},
 	"away": {

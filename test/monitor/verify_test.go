@@ -43,7 +43,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 			t.Fatalf("compared with another file: %+v %v", o, o.Error)
 		}
 		if all, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || all[0].State != control.StateFailed ||
-			all[0].VerifiedAt.IsZero() || !strings.Contains(all[0].Reason, "verify") {
+			all[0].VerifiedAt.IsZero() || all[0].Health.State != control.CopyDamaged {
 			t.Errorf("the replica is %+v (%v)", all, err)
 		}
 		b.Volume.CorruptReads(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })
