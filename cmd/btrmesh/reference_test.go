@@ -88,7 +88,7 @@ var settingDocs = map[string]struct{ byDefault, meaning string }{
 	"alerts.telegram":  {"none", "URL of a Telegram bot's `sendMessage` method, with `?chat_id=CHAT`."},
 	"alerts.teams":     {"none", "URL of a Teams workflow."},
 	"alerts.ca":        {"none", "PEM file with additional certificates to trust for mail and HTTPS."},
-	"alerts.heartbeat": {"none", "Health-check URL, requested every minute unless a condition is critical."},
+	"alerts.heartbeat": {"none", "Health-check URL, requested every minute unless a warning affects a share or is critical."},
 	"alerts.quiet":     {"none", "Hours in which only critical problems and mass changes are reported, such as `22:00-07:00`."},
 }
 
