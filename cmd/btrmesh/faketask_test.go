@@ -37,19 +37,20 @@ func sampleTasks() []control.Task {
 		{
 			Name: "photos-nas-b", Share: "photos", Pool: "tank", Target: "nas-b", TargetPool: "tank",
 			TaskSettings: control.TaskSettings{EverySeconds: 300}, Enabled: true, LagSeconds: new(124.0),
-			State: control.StateOK, NextAt: sampleTime.Add(176 * time.Second),
+			State: control.StateOK, NextAt: sampleTime.Add(176 * time.Second), Health: control.CopyHealth{State: control.CopyCurrent},
 			Last: lastRun(88, control.ResultOK, 124*time.Second),
 		},
 		{
 			Name: "vm-nas-b", Share: "vm", Pool: "tank", Target: "nas-b", TargetPool: "tank",
 			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(3960.0),
 			State: control.StateSending, Progress: &vm, Last: lastRun(411, control.ResultOK, 59*time.Minute),
+			Health: control.CopyHealth{State: control.CopyCopying, Reason: control.ReasonCatchingUp},
 		},
 		{
 			Name: "photos-nas-c", Share: "photos", Pool: "tank", Target: "nas-c", TargetPool: "vault",
 			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(13200.0),
 			State: control.StateLate, Reason: "nas-c is offline", NextAt: sampleTime.Add(250 * time.Second),
-			Last: failed,
+			Last: failed, Health: control.CopyHealth{State: control.CopyLate, Reason: control.ReasonHolderOffline, Text: "nas-c is offline"},
 		},
 		{
 			Name: "old-nas-b", Share: "old", Pool: "tank", Target: "nas-b", TargetPool: "tank",
