@@ -49,6 +49,7 @@ func pacedTasks() []control.Task {
 	tasks[0].State, tasks[0].Reason, tasks[0].Window = control.StatePaused, "until 22:00", "22:00-06:00"
 	tasks[0].NextAt = sampleTime.Add(12 * 3600e9)
 	tasks[1].Progress, tasks[1].LimitBytesPerSecond = &vm, 5*mib
+	tasks[2].Health = tasks[0].Health
 	tasks[2].State, tasks[2].Reason, tasks[2].Window, tasks[2].OutsideBytesPerSecond = control.StateWaiting,
 		"waits for runs of photos-nas-b, vm-nas-b to nas-b (2 at a time), 3rd in line", "22:00-06:00", 2*mib
 	return tasks
