@@ -34,7 +34,7 @@ const maxSecretBytes = 4 << 10
 
 func alertCommand() command {
 	return group("alert",
-		commandDoc{group: groupSetUp, summary: "Set up, test or snooze alerts"},
+		commandDoc{summary: "Set up, test or snooze alerts"},
 		leaf{
 			name: "add", args: []string{"KIND", "[DESTINATION]"}, dry: true, takesSecret: true, run: runAlertAdd,
 			flags: []cli.Flag{

@@ -48,6 +48,7 @@ func commands() []command {
 		webCommand(),
 		statusCommand().command(),
 		syncCommand(),
+		verifyCommand(),
 		snapshotCommand(),
 		taskCommand(),
 		spaceCommand(),

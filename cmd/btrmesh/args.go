@@ -103,19 +103,15 @@ func needsCommand(c *cli.Context) error {
 		e.Facts = each(c.Command.Subcommands,
 			func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) })
 		if commandPath(c) == "" {
-			e.Facts = rootTopic().groupLines()
+			e.Facts = overviewLines()
 		}
 		return e.Hint(fix)
 	}
 	if commandPath(c) == "task" && slices.Contains([]string{"remove", "rm", "delete"}, name) {
 		return fail.NoTaskDelete(cmp.Or(c.Args().Get(1), "TASK"))
 	}
-	var names []string
-	for _, child := range c.Command.Subcommands {
-		names = append(names, child.Names()...)
-	}
-	full := strings.TrimSpace(commandPath(c) + " " + name)
-	return fail.UnknownCommand(full, problem.Nearest(name, names), fix)
+	_, err := rootTopic().find(append(strings.Fields(commandPath(c)), name))
+	return cmp.Or[error](err, problem.Usage("%s needs a command.", c.Command.HelpName).Hint(fix))
 }
 
 func helpHint(c *cli.Context) hint.Hint { return hint.Line(strings.Fields(commandPath(c))).Help() }

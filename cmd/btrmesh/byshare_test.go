@@ -26,8 +26,8 @@ func TestForEachTask_RunsAllAndKeepsFailures(t *testing.T) {
 
 func TestWithAlternatives_RepeatsTheCommand(t *testing.T) {
 	e := problem.Fail(problem.CodeAmbiguous, "name", "my photos", "kind", "replica", "found", []string{"my photos@a", "my photos@b"})
-	got := withAlternatives(e, []string{"/bin/btrmesh", "replica", "restore", "my photos", "--as", "$x"}).Hints
-	want := []string{"sudo btrmesh replica restore 'my photos@a' --as '$x'", "sudo btrmesh replica restore 'my photos@b' --as '$x'"}
+	got := withAlternatives(e, []string{"/bin/btrmesh", "restore", "my photos", "--as", "$x"}).Hints
+	want := []string{"sudo btrmesh restore 'my photos@a' --as '$x'", "sudo btrmesh restore 'my photos@b' --as '$x'"}
 	if !slices.Equal(got.Strings(), want) {
 		t.Errorf("hints: %q", got)
 	}

@@ -61,6 +61,8 @@ func (t topic) candidates(c *cli.Context, flag string) []string {
 		words = t.childNames(c.Args().Slice())
 	case t.path == "help":
 		words = rootTopic().childNames(c.Args().Slice())
+	case len(t.doc.choices) > 0:
+		words = t.choicesAfter(c.Args().Slice())
 	default:
 		syntax := leaf{args: strings.Fields(t.ArgsUsage)}
 		if c.NArg() < len(syntax.args) || syntax.isVariadic() {
@@ -76,6 +78,20 @@ func (t topic) candidates(c *cli.Context, flag string) []string {
 		}
 	}
 	return candidates
+}
+
+// choicesAfter returns the values of NAME or, once that is given, those of its own argument.
+func (t topic) choicesAfter(given []string) (words []string) {
+	for _, choice := range t.doc.choices {
+		name, argument, hasArgument := strings.Cut(choice.term, " ")
+		switch {
+		case len(given) == 0:
+			words = append(words, name)
+		case len(given) == 1 && given[0] == name && hasArgument:
+			return strings.Split(argument, "|")
+		}
+	}
+	return words
 }
 
 // childNames returns the subcommands of the command that path names below t, or nil if there is none.

@@ -26,7 +26,6 @@ func doctorCommand() command {
 			flagVerbose.define("also list the checks that pass", "v"),
 		},
 		help: commandDoc{
-			group:   groupEveryDay,
 			summary: "Diagnose problems and suggest fixes",
 			details: "With APPLIANCE, that appliance also runs checks from its side. The exit code is 12 if a check " +
 				"fails.",

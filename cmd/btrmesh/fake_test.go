@@ -99,23 +99,17 @@ func (f *fake) register(s *control.Server) {
 	control.Handle(s, control.RouteTaskDisable, f.disable)
 	control.Handle(s, control.RouteTaskRun, f.run)
 	control.Handle(s, control.RouteTaskCancel, f.cancel)
-	control.Handle(s, control.RouteTaskHandOver, f.handOver)
-	control.HandleStream(s, control.RouteTaskHandOverFollow, f.followHandOver)
-	control.Handle(s, control.RouteTaskTakeBack, f.takeBack)
 	control.Handle(s, control.RouteTaskHistory, f.history)
 	control.HandleStream(s, control.RouteRunFollow, f.follow)
 	control.Handle(s, control.RoutePolicyEdit, f.editPolicy)
 	control.Handle(s, control.RouteReplicas, f.replicas)
 	control.Handle(s, control.RouteReceiveHistory, f.received)
-	control.HandleStream(s, control.RouteReplicaVerify, f.verify)
-	control.HandleStream(s, control.RouteTaskRestore, f.restoreTask)
+	control.HandleStream(s, control.RouteVerify, f.verify)
+	control.HandleStream(s, control.RouteRestore, f.restore)
 	control.Handle(s, control.RouteReplicaList, func(ctx context.Context, _ control.Where) ([]control.Replica, error) {
 		return f.replicas(ctx, control.Where{})
 	})
-	control.Handle(s, control.RouteReplicaSnapshots, f.snapshots)
-	control.Handle(s, control.RouteReplicaRestore, f.restore)
-	control.Handle(s, control.RouteReplicaPromote, f.promote)
-	control.Handle(s, control.RouteReplicaReverse, f.reverse)
+	control.Handle(s, control.RouteReplicaPath, f.locate)
 	control.Handle(s, control.RouteReplicaDelete, f.delete)
 	control.Handle(s, control.RouteConflicts, f.conflicts)
 	control.Handle(s, control.RouteHistory, f.allHistory)
@@ -163,7 +157,7 @@ func errorRow(name string) error {
 		"27": problem.Fail(problem.CodeReplicaModified, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
 			"task", "photos-nas-b"),
 		"28": problem.Fail(problem.CodeReplicaPromoted, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
-			"since", time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC), "every", 300),
+			"since", time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)),
 		"29": problem.Fail(problem.CodeShareExists, "share", "photos", "pool", "tank", "free", "photos-2"),
 		"30": problem.Fail(problem.CodeSelfTarget, "appliance", "nas-a"),
 
@@ -237,7 +231,7 @@ func (f *fake) adopt(_ context.Context, r control.AdoptPool) (control.PoolAdopti
 		done.Plan = &control.Plan{Would: "use the disk at /mnt2/tank as pool tank", Facts: []control.Fact{
 			{Name: "disk", Text: "0b6d9c4e-8a53-4f0e-9d57-3a1c2e7f5b18, in which btrmesh has kept nothing"},
 			{Name: "instead of", Text: "7e1f2a90-55b1-4c1d-8f7a-c0ffee5a1234, which would no longer be pool tank"},
-			{Name: "task", Text: "vm-nas-b would send from it; what nas-b has of vm comes back with: sudo btrmesh task restore vm-nas-b --as vm"},
+			{Name: "task", Text: "vm-nas-b would send from it; what nas-b has of vm comes back with: sudo btrmesh restore vm-nas-b --as vm"},
 			{Name: "grant", Text: "nas-b may write into it, and sends everything anew"},
 		}}
 	}

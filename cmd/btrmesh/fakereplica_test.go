@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"time"
 
-	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -12,62 +12,28 @@ import (
 // newest is when the newest snapshot of the samples was taken.
 func newest() time.Time { return time.Date(2026, 11, 23, 10, 15, 0, 0, time.UTC) }
 
-func (f *fake) snapshots(_ context.Context, r control.SnapshotsRequest) ([]control.ReplicaSnapshot, error) {
-	if err := errorRow(r.Replica); err != nil {
-		return nil, err
-	}
-	const dir = "/mnt2/tank/.btrmesh/replicas/nas-a/photos/"
-	all := []control.ReplicaSnapshot{
-		{
-			Name: "20261123T101500Z", TakenAt: newest(), CommittedAt: newest().Add(3 * time.Second), Run: 89,
-			ReferencedBytes: size(64.1, gib),
-			KeptBy:          []string{"base", "last"}, Path: dir + "20261123T101500Z/data",
-		},
-		{
-			Name: "20261123T100000Z", TakenAt: newest().Add(-15 * time.Minute),
-			CommittedAt: newest().Add(-4*time.Minute - 22*time.Second), Run: 88,
-			ReferencedBytes: size(64, gib), KeptBy: []string{"last"}, Path: dir + "20261123T100000Z/data",
-		},
-	}
-	if r.Snapshot == "" {
-		return all, nil
-	}
-	name, err := problem.Resolve("snapshot", r.Snapshot, []string{all[0].Name, all[1].Name})
-	for _, s := range all {
-		if s.Name == name {
-			return []control.ReplicaSnapshot{s}, nil
-		}
-	}
-	return nil, err
+func (f *fake) locate(_ context.Context, r control.LocateSnapshot) (control.SnapshotPath, error) {
+	name, err := problem.Resolve("snapshot", cmp.Or(r.Snapshot, "20261123T101500Z"), []string{"20261123T101500Z", "20261123T100000Z"})
+	return control.SnapshotPath{Snapshot: name, Path: "/mnt2/tank/.btrmesh/replicas/nas-a/photos/" + name + "/data"}, err
 }
 
-// sampleShare is the share that the newest snapshot of the samples becomes.
-func sampleShare(replica, as string) control.RestoredShare {
-	return control.RestoredShare{
-		Appliance: "nas-b", Replica: replica, Source: "nas-a", Task: "photos-nas-b", Snapshot: "20261123T101500Z",
-		TakenAt: newest(),
-		Share:   as, Pool: "tank", Path: "/mnt2/tank/" + as, EverySeconds: 300, SourceSeenAt: before(192 * time.Minute),
+func (f *fake) restore(_ context.Context, r control.RestoreShare, send func(control.Operation) error) error {
+	o := control.Operation{
+		Kind: "restore", Subject: r.Share, StartedAt: before(time.Minute), EndedAt: sampleTime, Snapshot: cmp.Or(r.At, "20261123T101500Z"),
+		Path: "/mnt2/tank/" + r.As,
 	}
-}
-
-func (f *fake) restore(_ context.Context, r control.RestoreReplica) (control.RestoredShare, error) {
-	done := sampleShare(r.Replica, r.As)
-	if r.DryRun {
-		done.Plan = &control.Plan{Would: "restore 20261123T101500Z of photos@nas-a", Actions: []control.Action{
-			{Do: control.ActionCreate, Kind: "share", Subject: r.As + " in pool tank", Note: "writable"},
-		}}
+	switch {
+	case r.Test:
+		o.Verified = &control.Verification{Snapshots: 2, Compared: o.Snapshot}
+	case r.As == "cut-off":
+		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon is stopping.")
+	case r.At == "20010101T000000Z":
+		o.Error = problem.Fail(problem.CodeSnapshotNotFound, "snapshot", r.At, "known", []string{"20261123T101500Z", "20261123T090000Z"})
 	}
-	return done, errorRow(r.As)
-}
-
-func (f *fake) promote(_ context.Context, r control.PromoteReplica) (control.RestoredShare, error) {
-	done := sampleShare(r.Replica, "photos")
-	if r.DryRun {
-		done.Plan = &control.Plan{Would: "promote photos@nas-a"}
-	} else {
-		done.CopyHint = hint.Text("sudo btrmesh failover photos --from nas-a")
+	if err := errorRow(r.As); err != nil {
+		return err
 	}
-	return done, errorRow(r.Replica)
+	return send(o)
 }
 
 func (f *fake) delete(_ context.Context, r control.DeleteReplica) (control.DeletedReplica, error) {
@@ -79,14 +45,6 @@ func (f *fake) delete(_ context.Context, r control.DeleteReplica) (control.Delet
 		Replica: r.Replica, Source: "nas-a", Pool: "tank", Snapshots: 2, TakenAt: newest(),
 		Plan: r.Would("delete %s with 2 snapshots", r.Replica),
 	}, nil
-}
-
-func (f *fake) reverse(_ context.Context, r control.ReverseReplica) (control.ReversedReplica, error) {
-	return control.ReversedReplica{Base: "20261123T101500Z", EstimateBytes: size(1.2, gib), Task: &control.Task{
-		Name: "photos-nas-a", Share: "photos", Pool: "tank", Target: "nas-a", TargetPool: "tank",
-		TaskSettings: control.TaskSettings{EverySeconds: r.EverySeconds},
-		Replica:      "photos@nas-b", Enabled: true, State: control.StateWaiting,
-	}}, errorRow(r.Replica)
 }
 
 func (f *fake) conflicts(_ context.Context, r control.TaskRequest) (control.Conflicts, error) {

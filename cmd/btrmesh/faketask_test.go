@@ -182,47 +182,6 @@ func (f *fake) cancel(_ context.Context, r control.CancelTask) (control.TaskChan
 	return control.TaskChange{Task: &t, Run: t.Progress.Number, Cancelled: true}, nil
 }
 
-func (f *fake) handOver(_ context.Context, r control.TaskRequest) (control.TaskChange, error) {
-	t, err := named(r.Task)
-	if err == nil && r.DryRun {
-		return control.TaskChange{Plan: &control.Plan{Would: "hand over the share of task " + t.Name}}, nil
-	}
-	t.Replica, t.Enabled = t.Share+"@nas-a", false // at once
-	return control.TaskChange{Task: &t}, err
-}
-
-func (f *fake) followHandOver(ctx context.Context, r control.TaskRequest, send func(control.Handover) error) error {
-	change, err := f.handOver(ctx, r)
-	if err != nil {
-		return err
-	}
-	err = f.follow(ctx, control.FollowRun{Task: r.Task, Run: runOK}, func(run control.Run) error { return send(control.Handover{Run: run}) })
-	if err != nil {
-		return err
-	}
-	return send(control.Handover{Begun: true, Done: &change})
-}
-
-func (f *fake) takeBack(_ context.Context, r control.TaskRequest) (control.TaskChange, error) {
-	t, err := named(r.Task)
-	if t.Progress != nil {
-		return control.TaskChange{}, problem.Fail(problem.CodeNotHandedOver, "task", t.Name)
-	}
-	return control.TaskChange{Task: &t}, err
-}
-
-func (f *fake) restoreTask(_ context.Context, r control.RestoreTask, send func(control.Operation) error) error {
-	o := control.Operation{Kind: "restore", Subject: "task " + r.Task, StartedAt: before(time.Minute), EndedAt: sampleTime}
-	if r.As == "cut-off" {
-		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon is stopping.")
-	}
-	if r.Snapshot == "20010101T000000Z" {
-		o.Error = problem.Fail(problem.CodeSnapshotNotFound, "snapshot", r.Snapshot, "known",
-			[]string{"20261123T101500Z", "20261123T090000Z"})
-	}
-	return send(o)
-}
-
 // The runs that can be followed, by number.
 const (
 	runOK        = 88

@@ -24,7 +24,7 @@ func fileTimeFlag() cli.Flag {
 func fileCommand() command {
 	return group("file",
 		commandDoc{
-			summary: "Find and restore files from snapshots",
+			summary: "Find files and their versions in snapshots",
 			details: "On the source, these commands search the local snapshots and every target. " + pathSyntax,
 		},
 		leaf{
@@ -56,19 +56,6 @@ func fileCommand() command {
 				details: "Each WORD is part of a name or a quoted shell pattern; order and case are ignored. One must match the file's name, " +
 					"and the others may match its folders or its share.",
 				examples: []string{"sudo btrmesh file find tax 2025", "sudo btrmesh file find beach --in photos"},
-			},
-		},
-		leaf{
-			name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true, run: runFileRestore, flags: fileRestoreFlags(),
-			help: commandDoc{
-				summary: "Restore a file or directory", prefer: "restore",
-				details: "Nothing changes at the destination until all data has arrived. Overwriting a directory keeps " +
-					"the files that the snapshot does not have. " + pathSyntax + " " + timeSyntax,
-				examples: []string{
-					"sudo btrmesh file restore /tank/photos/beach.jpg",
-					"sudo btrmesh file restore photos/2026 --at 2026-12-22 --to /tank/photos/2026-old",
-					"sudo btrmesh file restore photos/beach.jpg --from-disk /mnt/backup --to /root/",
-				},
 			},
 		},
 		fileTestLeaf())

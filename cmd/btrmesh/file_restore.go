@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/files/browse"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
@@ -21,56 +19,12 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-// restoreCommand is file restore with safer defaults.
-func restoreCommand() command {
-	return leaf{
-		name: "restore", args: []string{"PATH"}, long: true, dry: true, from: true,
-		flags: append(fileRestoreFlags(),
-			flagSinceTime.define("in a folder, restore only the files that were deleted since `TIME`"),
-			flagSkipMoved.define("in a folder, leave out the files that were only moved or renamed")),
-		run: func(s *session) error {
-			if err := s.rejectEmpty(flagSinceTime); err != nil {
-				return err
-			}
-			return s.restorePath(fileapi.RestoreFile{Missing: true, Undoable: true, Since: s.text(flagSinceTime), SkipMoved: s.has(flagSkipMoved)})
-		},
-		help: commandDoc{
-			group:   groupGetBack,
-			summary: "Bring back a file, or the missing files of a folder",
-			details: "In a folder or share that exists, it restores only the missing files, each in its newest version " +
-				"unless you give --at. It leaves out states that a rollback rejected, and outdated database journals. " +
-				"With --since, earlier deletions stay deleted. It saves the present state first and prints how to undo. " +
-				"To return a whole folder or share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
-			examples: []string{
-				"sudo btrmesh restore /tank/photos --since yesterday --skip-moved",
-				"sudo btrmesh restore /tank/photos/2026",
-				"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
-				"sudo btrmesh restore photos --from /mnt/usb/vault --to rescued",
-			},
-		},
-	}.command()
-}
-
-func fileRestoreFlags() []cli.Flag {
-	return []cli.Flag{
-		fileTimeFlag(),
-		flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
-		flagOverwrite.define("replace existing files"),
-		allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
-	}
-}
-
-func runFileRestore(s *session) error { return s.restorePath(fileapi.RestoreFile{}) }
-
-// restorePath restores the path that the command line names, with the Missing, Since, SkipMoved and Undoable of mode.
-func (s *session) restorePath(mode fileapi.RestoreFile) error {
-	if err := s.rejectEmpty(flagAt, flagTo); err != nil {
-		return err
-	}
+// restorePath restores the file or folder that the command line names.
+func (s *session) restorePath() error {
 	req := fileapi.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
-		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
-		DryRun: s.dry.DryRun, Missing: mode.Missing, Since: mode.Since, SkipMoved: mode.SkipMoved, Undoable: mode.Undoable,
+		Overwrite: s.has(flagOverwrite), Force: s.has(flagForce), Since: s.text(flagSinceTime), SkipMoved: s.has(flagSkipMoved),
+		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), DryRun: s.dry.DryRun,
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"

@@ -25,6 +25,7 @@ const (
 	flagEnabled        boolFlag = "enabled"
 	flagFailed         boolFlag = "failed"
 	flagFollow         boolFlag = "follow"
+	flagForce          boolFlag = "force"
 	flagForget         boolFlag = "forget"
 	flagForGood        boolFlag = "for-good"
 	flagFull           boolFlag = "full"
@@ -96,19 +97,18 @@ const (
 
 // Flags whose value is parsed.
 var (
-	flagCount        = newParsedFlag("count", input.Count)
-	flagEvery        = newParsedFlag("every", input.Every)
-	flagBandwidth    = newParsedFlag("bwlimit", input.Rate)
-	flagLimit        = newParsedFlag("limit", input.Count)
-	flagMinKeep      = newParsedFlag("min-keep", input.SecondsOrOff)
-	flagGrantQuota   = newParsedFlag("quota", input.SizeOrOff)
-	flagProto        = newParsedFlag("proto", input.Count)
-	flagQuota        = newParsedFlag("quota", input.Size)
-	flagReverseEvery = newParsedFlag("reverse-every", input.Every)
-	flagSince        = newParsedFlag("since", input.Duration)
-	flagTTL          = newParsedFlag("ttl", input.Duration)
-	flagTimeout      = newParsedFlag("timeout", input.Duration)
-	flagUnits        = newParsedFlag("units", readUnits)
+	flagCount      = newParsedFlag("count", input.Count)
+	flagEvery      = newParsedFlag("every", input.Every)
+	flagBandwidth  = newParsedFlag("bwlimit", input.Rate)
+	flagLimit      = newParsedFlag("limit", input.Count)
+	flagMinKeep    = newParsedFlag("min-keep", input.SecondsOrOff)
+	flagGrantQuota = newParsedFlag("quota", input.SizeOrOff)
+	flagProto      = newParsedFlag("proto", input.Count)
+	flagQuota      = newParsedFlag("quota", input.Size)
+	flagSince      = newParsedFlag("since", input.Duration)
+	flagTTL        = newParsedFlag("ttl", input.Duration)
+	flagTimeout    = newParsedFlag("timeout", input.Duration)
+	flagUnits      = newParsedFlag("units", readUnits)
 )
 
 // readUnits reads iec, si or bytes.

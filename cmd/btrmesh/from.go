@@ -46,15 +46,15 @@ func followOrRead[Req, Resp any](
 	})
 }
 
-// callOrBrowse is like call, but with --from it gets the answer from a method of the backup's browser.
-func callOrBrowse[Req, Resp any](
-	s *session, r control.Route[Req, Resp], method func(*browse.Browser, context.Context, Req) (Resp, error), req Req,
+// callOrRead is like call, but with --from it gets the answer from read.
+func callOrRead[Req, Resp any](
+	s *session, r control.Route[Req, Resp], read func(context.Context, *browse.Backup, Req) (Resp, error), req Req,
 ) (answer control.Answer[Resp], err error) {
 	if !s.readsBackup() {
 		return call(s, r, req)
 	}
 	handler := func(ctx context.Context, backup *browse.Backup, req Req, send func(Resp) error) error {
-		resp, err := method(backup.Browser(time.Now()), ctx, req)
+		resp, err := read(ctx, backup, req)
 		if err != nil {
 			return err
 		}
@@ -65,4 +65,13 @@ func callOrBrowse[Req, Resp any](
 		return nil
 	})
 	return answer, err
+}
+
+// callOrBrowse is callOrRead with a method of the backup's browser.
+func callOrBrowse[Req, Resp any](
+	s *session, r control.Route[Req, Resp], method func(*browse.Browser, context.Context, Req) (Resp, error), req Req,
+) (control.Answer[Resp], error) {
+	return callOrRead(s, r, func(ctx context.Context, backup *browse.Backup, req Req) (Resp, error) {
+		return method(backup.Browser(time.Now()), ctx, req)
+	}, req)
 }

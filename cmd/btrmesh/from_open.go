@@ -74,7 +74,7 @@ func (s *session) hasVaultSecrets() bool {
 }
 
 // fileCommands are the commands that can read a backup.
-var fileCommands = hint.List{hint.Restore, hint.FileRestore, hint.FileFind, hint.FileLs, hint.FileVersions}
+var fileCommands = hint.List{hint.Restore, hint.FileFind, hint.FileLs, hint.FileVersions}
 
 // hintForBackup makes a hint read the same place as this command.
 func (s *session) hintForBackup(h hint.Hint) hint.Hint {

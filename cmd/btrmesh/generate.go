@@ -3,7 +3,12 @@ package main
 import (
 	"embed"
 	"slices"
+	"strings"
 
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -12,77 +17,82 @@ import (
 //go:embed assets
 var assets embed.FS
 
+// supportFile is a file that generate prints.
+type supportFile struct {
+	name     string
+	argument string // its syntax; empty if the file needs none
+	about    string
+	print    func(*session) error
+}
+
+func supportFiles() []supportFile {
+	asset := func(file string) func(*session) error {
+		return func(s *session) error { return s.asset(file) }
+	}
+	return []supportFile{
+		{"completion", "bash|zsh|fish", "a shell completion script", printCompletion},
+		{"man", "", "the manual page btrmesh(8)", runManual},
+		{"samba", "SHARE", "the set-up for Previous Versions of a share or replica in Windows", printSamba},
+		{"config", "", "a sample for /etc/btrmesh/config.toml", asset("config.toml")},
+		{"systemd", "", "the unit /etc/systemd/system/btrmesh.service", asset("btrmesh.service")},
+		{
+			"systemd-disk", "",
+			"the unit /etc/systemd/system/btrmesh-disk@.service; enable btrmesh-disk@LABEL to copy to a disk when it is plugged in",
+			asset("btrmesh-disk@.service"),
+		},
+		{"sysctl", "", "larger socket buffers, for /etc/sysctl.d/60-btrmesh.conf", asset("sysctl.conf")},
+		{"sysusers", "", "the groups btrmesh and btrmesh-admin, for /etc/sysusers.d/btrmesh.conf", asset("sysusers.conf")},
+		{"firewalld", "", "the service /etc/firewalld/services/btrmesh.xml", asset("firewalld.xml")},
+		{"ufw", "", "the application profile /etc/ufw/applications.d/btrmesh", asset("ufw")},
+		{"alerts", "", "Prometheus alerting rules", asset("alerts.yml")},
+		{"grafana", "", "a Grafana dashboard", asset("grafana.json")},
+	}
+}
+
 // generateCommand prints the support files of an installation. The packages are built from its output.
 func generateCommand() command {
-	asset := func(name, file string, help commandDoc) leaf {
-		return leaf{name: name, help: help, run: func(s *session) error { return s.asset(file) }}
+	var names []helpEntry
+	for _, f := range supportFiles() {
+		names = append(names, helpEntry{strings.TrimSpace(f.name + " " + f.argument), f.about})
 	}
-	return group("generate",
-		commandDoc{summary: "Print files for a manual installation"},
-		leaf{
-			name: "completion", args: []string{"bash|zsh|fish"}, run: runCompletion,
-			help: commandDoc{
-				summary:  "Print a shell completion script",
-				examples: []string{"btrmesh generate completion bash"},
-			},
+	return leaf{
+		name: "generate", args: []string{"NAME", "[ARGUMENT]"}, check: checkGenerate, run: runGenerate,
+		help: commandDoc{
+			summary:  "Print a file for a manual installation",
+			choices:  names,
+			examples: []string{"btrmesh generate systemd", "btrmesh generate completion bash", "btrmesh generate samba photos"},
 		},
-		leaf{
-			name: "man", run: runManual,
-			help: commandDoc{
-				summary:  "Print the manual page btrmesh(8)",
-				examples: []string{"btrmesh generate man"},
-			},
-		},
-		leaf{
-			name: "samba", args: []string{"SHARE"}, run: runGenerateSamba,
-			help: commandDoc{
-				summary:  "Print the set-up for Previous Versions of a share or replica in Windows",
-				examples: []string{"btrmesh generate samba photos"},
-			},
-		},
-		asset("config", "config.toml", commandDoc{
-			summary:  "Print a sample configuration file",
-			details:  "Install it as /etc/btrmesh/config.toml.",
-			examples: []string{"btrmesh generate config"},
-		}),
-		asset("systemd", "btrmesh.service", commandDoc{
-			summary:  "Print the systemd unit",
-			details:  "Install it as /etc/systemd/system/btrmesh.service.",
-			examples: []string{"btrmesh generate systemd"},
-		}),
-		asset("systemd-disk", "btrmesh-disk@.service", commandDoc{
-			summary:  "Print the systemd unit that copies to a disk when it is plugged in",
-			details:  "Install it as /etc/systemd/system/btrmesh-disk@.service, and enable btrmesh-disk@LABEL.",
-			examples: []string{"btrmesh generate systemd-disk"},
-		}),
-		asset("sysctl", "sysctl.conf", commandDoc{
-			summary:  "Print sysctl settings for larger socket buffers",
-			details:  "Install them as /etc/sysctl.d/60-btrmesh.conf.",
-			examples: []string{"btrmesh generate sysctl"},
-		}),
-		asset("sysusers", "sysusers.conf", commandDoc{
-			summary:  "Print the definitions of the btrmesh and btrmesh-admin groups",
-			details:  "Install them as /etc/sysusers.d/btrmesh.conf.",
-			examples: []string{"btrmesh generate sysusers"},
-		}),
-		asset("firewalld", "firewalld.xml", commandDoc{
-			summary:  "Print a firewalld service",
-			details:  "Install it as /etc/firewalld/services/btrmesh.xml.",
-			examples: []string{"btrmesh generate firewalld"},
-		}),
-		asset("ufw", "ufw", commandDoc{
-			summary:  "Print a ufw application profile",
-			details:  "Install it as /etc/ufw/applications.d/btrmesh.",
-			examples: []string{"btrmesh generate ufw"},
-		}),
-		asset("alerts", "alerts.yml", commandDoc{
-			summary:  "Print Prometheus alerting rules",
-			examples: []string{"btrmesh generate alerts"},
-		}),
-		asset("grafana", "grafana.json", commandDoc{
-			summary:  "Print a Grafana dashboard",
-			examples: []string{"btrmesh generate grafana"},
-		}))
+	}.command()
+}
+
+func findSupportFile(name string) (supportFile, error) {
+	all := supportFiles()
+	if i := slices.IndexFunc(all, func(f supportFile) bool { return f.name == name }); i >= 0 {
+		return all[i], nil
+	}
+	near := problem.Nearest(name, each(all, func(f supportFile) string { return f.name }))
+	return supportFile{}, fail.UnknownCommand("generate "+name, near, hint.Generate.Help())
+}
+
+func checkGenerate(c *cli.Context) error {
+	f, err := findSupportFile(c.Args().First())
+	switch {
+	case err != nil:
+		return err
+	case f.argument != "" && c.NArg() == 1:
+		return withUsage(c, problem.Usage("generate %s needs %s.", f.name, f.argument))
+	case f.argument == "" && c.NArg() > 1:
+		return withUsage(c, problem.Usage("generate %s does not take %q.", f.name, c.Args().Get(1)))
+	}
+	return nil
+}
+
+func runGenerate(s *session) error {
+	f, err := findSupportFile(s.arg(0))
+	if err != nil {
+		return err
+	}
+	return f.print(s)
 }
 
 func (s *session) asset(name string) error {
@@ -93,8 +103,8 @@ func (s *session) asset(name string) error {
 	return s.print(string(text))
 }
 
-func runGenerateSamba(s *session) error {
-	a, err := call(s, control.RouteSamba, control.SambaRequest{Share: s.arg(0)})
+func printSamba(s *session) error {
+	a, err := call(s, control.RouteSamba, control.SambaRequest{Share: s.arg(1)})
 	switch {
 	case err != nil:
 		return err
@@ -104,8 +114,8 @@ func runGenerateSamba(s *session) error {
 	return s.print(say.SambaScript(a.Value))
 }
 
-func runCompletion(s *session) error {
-	shell := s.arg(0)
+func printCompletion(s *session) error {
+	shell := s.arg(1)
 	if !slices.Contains([]string{"bash", "zsh", "fish"}, shell) {
 		return withUsage(s.line, problem.Usage("unsupported shell %q; use bash, zsh or fish.", shell))
 	}

@@ -22,6 +22,7 @@ func acknowledgeCommand() command {
 		name: "acknowledge", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runAcknowledge,
 		flags: []cli.Flag{
 			flagFrom.define("only the shares of the appliance `NAME`"),
+			flagSnapshot.define("end only the alarm of `SNAPSHOT` of one share or replica, of either kind"),
 			flagNewerWork.define("end the alarms about work that a restore left out instead; retention may then delete it"),
 			flagRoutine.define("such changes are normal for SHARE: raise no alarm for up to twice as many files, unless they become unreadable"),
 		},
@@ -29,14 +30,21 @@ func acknowledgeCommand() command {
 			summary: "End the mass-change alarms of this appliance, for all shares of an incident",
 			details: "On a target, it also ends the source's alarm. A source cannot end the alarms of its targets. " +
 				"The snapshots from before the changes stay pinned for at least a week.",
-			examples: []string{"sudo btrmesh acknowledge --from nas-a", "sudo btrmesh acknowledge scans --routine"},
+			examples: []string{
+				"sudo btrmesh acknowledge --from nas-a", "sudo btrmesh acknowledge scans --routine",
+				"sudo btrmesh acknowledge photos@nas-a --snapshot 20261222T140000Z",
+			},
 		},
 	}.command()
 }
 
 func runAcknowledge(s *session) error {
+	if err := s.rejectEmpty(flagSnapshot); err != nil { // it would end all alarms
+		return err
+	}
 	req := control.Acknowledge{
-		Shares: s.args(), From: s.text(flagFrom), NewerWork: s.has(flagNewerWork), Routine: s.has(flagRoutine), Dry: s.dry,
+		Shares: s.args(), From: s.text(flagFrom), Snapshot: s.text(flagSnapshot),
+		NewerWork: s.has(flagNewerWork), Routine: s.has(flagRoutine), Dry: s.dry,
 	}
 	return ask(s, control.RouteAcknowledge, req, func(done control.Acknowledged) []string {
 		var lines []string
@@ -55,6 +63,9 @@ func runAcknowledge(s *session) error {
 		}
 		if hasNext {
 			return lines
+		}
+		if len(lines) == 0 && req.Snapshot != "" {
+			return []string{req.Shares[0] + " has no such alarm; nothing changed."}
 		}
 		if len(lines) == 0 && req.NewerWork {
 			return []string{"This appliance has no such alarm about newer work; nothing changed."}
@@ -102,4 +113,17 @@ func describeGuard(setting string, onSource bool) string {
 		return "set for rotating files: only a mass change within one run raises an alarm"
 	}
 	return "set to " + setting
+}
+
+// acknowledged describes the result of acknowledging alarms.
+func (s *session) acknowledged(c control.SnapshotChange) []string {
+	switch {
+	case c.Pin == nil:
+		return []string{fmt.Sprintf("✓ Acknowledged snapshot %s of %s. Retention may now delete it.", c.Snapshots[0], c.Share)}
+	case len(c.Snapshots) > 1:
+		return []string{fmt.Sprintf("✓ Acknowledged %d mass changes of %s. Snapshots %s stay pinned.",
+			len(c.Snapshots), c.Share, strings.Join(c.Snapshots, ", "))}
+	default:
+		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.", c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 )
 
 // helpWidth is the column at which help text wraps.
@@ -48,20 +49,33 @@ func (t topic) find(words []string) (topic, error) {
 	for _, word := range words {
 		next := slices.IndexFunc(t.children, func(c command) bool { return c.HasName(word) })
 		if next < 0 {
-			near := problem.Nearest(word, each(t.Subcommands, func(c *cli.Command) string { return c.Name }))
-			return t, fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, hint.Line(strings.Fields(t.path)).Help())
+			if slices.ContainsFunc(t.doc.choices, func(e helpEntry) bool { return e.name() == word }) {
+				return t, nil
+			}
+			return t, t.unknown(word)
 		}
 		t = t.child(t.children[next])
 	}
 	return t, nil
 }
 
+// unknown returns the error for a word that names no subcommand of t. It suggests a similar one, or a command of that name in a group.
+func (t topic) unknown(word string) error {
+	var names []string
+	for _, c := range t.children {
+		names = append(names, c.Names()...)
+	}
+	near := problem.Nearest(word, names)
+	elsewhere := seq.Filter(rootTopic().descendants(), func(other topic) bool { return other.Name == word })
+	if len(elsewhere) == 1 && t.path == "" {
+		near = elsewhere[0].path
+	}
+	return fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, hint.Line(strings.Fields(t.path)).Help())
+}
+
 // description returns the details of t, followed by the syntax of its operand.
 func (t topic) description() string {
 	sentences := []string{t.doc.details}
-	if t.doc.prefer != "" {
-		sentences = append(sentences, "The preferred command is btrmesh "+t.doc.prefer+".")
-	}
 	if strings.HasPrefix(t.ArgsUsage, "TASK") || t.path == "task" {
 		sentences = append(sentences, taskSyntax)
 	}
@@ -87,6 +101,12 @@ func (t topic) examples() []string {
 
 // helpEntry is a row in a list of commands or flags.
 type helpEntry struct{ term, text string }
+
+// name returns the first word of the term.
+func (e helpEntry) name() string {
+	name, _, _ := strings.Cut(e.term, " ")
+	return name
+}
 
 // line formats e with its term padded to width.
 func (e helpEntry) line(width int) string {
@@ -136,9 +156,9 @@ func (t topic) help() string {
 	}
 	var subcommands []helpEntry
 	for _, c := range t.children {
-		subcommands = append(subcommands, helpEntry{strings.Join(c.Names(), ", "), t.child(c).listedAs()})
+		subcommands = append(subcommands, helpEntry{strings.Join(c.Names(), ", "), c.Usage})
 	}
-	return text + helpSection("Commands", subcommands) +
+	return text + helpSection("Commands", subcommands) + helpSection("Names", t.doc.choices) +
 		"\nExamples:\n  " + strings.Join(t.examples(), "\n  ") + "\n" +
 		helpSection("Flags", t.ownFlags()) +
 		helpSection("Global flags", describeFlags(globalFlags()))

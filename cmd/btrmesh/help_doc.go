@@ -2,11 +2,10 @@ package main
 
 // commandDoc is the source of a command's help, manual page entry and reference entry.
 type commandDoc struct {
-	summary  string    // one line without a final period
-	details  string    // optional paragraph
-	examples []string  // complete command lines; a group shows those of its subcommands
-	group    helpGroup // where btrmesh --help lists a top-level command; by default, only help --all does
-	prefer   string    // the command to use instead, such as "snapshot list", if this one duplicates it
+	summary  string      // one line without a final period
+	details  string      // optional paragraph
+	examples []string    // complete command lines; a group shows those of its subcommands
+	choices  []helpEntry // the values of the argument NAME, if they are fixed
 }
 
 const (

@@ -1,33 +1,64 @@
 package main
 
-import "strings"
-
-// helpGroup is a heading of the top-level help.
-type helpGroup string
-
-const (
-	groupSetUp    helpGroup = "Set up"
-	groupEveryDay helpGroup = "Every day"
-	groupGetBack  helpGroup = "Get data back"
-	groupOther    helpGroup = "" // shown only by help --all
+import (
+	"fmt"
+	"slices"
+	"strings"
 )
 
-// mainGroups are the groups of the top-level help, in their order.
-var mainGroups = []helpGroup{groupSetUp, groupEveryDay, groupGetBack}
+// mainCommands are the commands that the top-level help shows, with a few words for each.
+var mainCommands = []struct {
+	heading  string
+	commands []helpEntry
+}{
+	{"Set up", []helpEntry{
+		{"pair", "Add an appliance"},
+		{"protect", "Keep copies of shares"},
+		{"vault", "Add encrypted storage"},
+		{"alert", "Set up alerts"},
+		{"web", "Open the web UI"},
+		{"appliance", "Manage members"},
+	}},
+	{"Every day", []helpEntry{
+		{"status", "Is everything safe?"},
+		{"sync", "Copy the changes now"},
+		{"verify", "Compare the copies' files"},
+		{"snapshot", "List and pin snapshots"},
+		{"task", "Manage single copies"},
+		{"history", "List past runs"},
+		{"space", "See what uses space"},
+		{"doctor", "Check the set-up"},
+		{"cluster status", "Show all appliances"},
+	}},
+	{"Get data back", []helpEntry{
+		{"file", "Find files and versions"},
+		{"restore", "Bring back files or a share"},
+		{"rollback", "Return to an earlier time"},
+		{"recover", "Rebuild a lost NAS or disk"},
+		{"failover", "Make copies live here"},
+		{"handover", "Stop writes for a move"},
+		{"failback", "Take shares back"},
+	}},
+}
 
 // overview returns the top-level help, which fits one screen.
 func (t topic) overview() string {
-	return t.Usage + "\nUsage: " + t.synopsis() + "\n\n" + strings.Join(t.groupLines(), "\n") +
+	return t.Usage + "\nUsage: " + t.synopsis() + "\n\n" + strings.Join(overviewLines(), "\n") +
 		"\n\nbtrmesh help COMMAND explains a command. btrmesh help --all lists them all.\n"
 }
 
-// groupLines lists the commands of mainGroups under their headings.
-func (t topic) groupLines() []string {
-	var lines []string
-	for _, group := range mainGroups {
-		lines = append(lines, string(group)+":")
-		for _, e := range t.commandsIn(group) {
-			lines = append(lines, e.line(len("handover")))
+// overviewLines lists mainCommands in two columns.
+func overviewLines() (lines []string) {
+	for _, group := range mainCommands {
+		lines = append(lines, group.heading+":")
+		rows := (len(group.commands) + 1) / 2
+		for i, left := range group.commands[:rows] {
+			var right helpEntry
+			if i+rows < len(group.commands) {
+				right = group.commands[i+rows]
+			}
+			line := fmt.Sprintf("  %-8s  %-27s  %-14s  %s", left.term, left.text, right.term, right.text)
+			lines = append(lines, strings.TrimRight(line, " "))
 		}
 	}
 	return lines
@@ -35,32 +66,20 @@ func (t topic) groupLines() []string {
 
 // fullHelp returns the output of help --all.
 func (t topic) fullHelp() string {
-	groups := each(mainGroups, func(group helpGroup) string { return helpSection(string(group), t.commandsIn(group)) })
-	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.description(), 0) + "\n" + strings.Join(groups, "")
-	var all []helpEntry
-	for _, c := range t.descendants() {
-		if !c.isGroup() && c.doc.group == groupOther {
-			all = append(all, helpEntry{c.path, c.listedAs()})
+	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.description(), 0) + "\n"
+	others := t.descendants()
+	for _, group := range mainCommands {
+		var entries []helpEntry
+		for _, e := range group.commands {
+			i := slices.IndexFunc(others, func(c topic) bool { return c.path == e.term })
+			entries = append(entries, helpEntry{e.term, others[i].Usage})
+			others = slices.Delete(others, i, i+1)
 		}
+		text += helpSection(group.heading, entries)
 	}
-	return text + helpSection("All other commands", all) + helpSection("Global flags", describeFlags(globalFlags()))
-}
-
-// commandsIn lists the top-level commands of a group.
-func (t topic) commandsIn(group helpGroup) []helpEntry {
-	var entries []helpEntry
-	for _, c := range t.children {
-		if c.doc.group == group {
-			entries = append(entries, helpEntry{c.Name, c.Usage})
-		}
+	var rest []helpEntry
+	for _, c := range slices.DeleteFunc(others, topic.isGroup) {
+		rest = append(rest, helpEntry{c.path, c.Usage})
 	}
-	return entries
-}
-
-// listedAs returns the text for t in a list of commands.
-func (t topic) listedAs() string {
-	if preferred := t.doc.prefer; preferred != "" {
-		return t.Usage + " (prefer: " + preferred + ")"
-	}
-	return t.Usage
+	return text + helpSection("All other commands", rest) + helpSection("Global flags", describeFlags(globalFlags()))
 }

@@ -62,8 +62,8 @@ func TestHelp_FitsOneScreen(t *testing.T) {
 	if len(lines) > 24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > helpWidth }) {
 		t.Errorf("--help does not fit 80x24:\n%s", short)
 	}
-	for _, name := range []string{"pair", "protect", "status"} {
-		wantPart(t, "--help", short, "\n  "+name+" ")
+	for _, name := range []string{"pair", "protect", "status", "task", "cluster status", "appliance", "history", "file", "verify"} {
+		wantPart(t, "--help", short, "  "+name+"  ")
 	}
 }
 
@@ -76,9 +76,6 @@ func TestHelp_AllListsEveryCommand(t *testing.T) {
 	for _, c := range root.descendants() {
 		if !c.isGroup() {
 			wantPart(t, "help --all", all, "\n  "+c.path+" ")
-		}
-		if _, err := root.find(strings.Fields(c.doc.prefer)); err != nil {
-			t.Errorf("%s prefers an unknown command: %v", c.path, err)
 		}
 	}
 }

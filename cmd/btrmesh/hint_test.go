@@ -14,9 +14,9 @@ func TestWithWholeCommands(t *testing.T) {
 		hint hint.Hint
 		want string
 	}{
-		{"replica promote photos", hint.Again("--as", "photos-2"), "sudo btrmesh replica promote photos --as photos-2"},
-		{"task restore t --as photos --yes", hint.Again("--as", "photos-2"), "sudo btrmesh task restore t --yes --as photos-2"},
-		{"task restore t --as=photos", hint.Again("--as", "my photos"), "sudo btrmesh task restore t --as 'my photos'"},
+		{"failover photos", hint.Again("--as", "photos-2"), "sudo btrmesh failover photos --as photos-2"},
+		{"restore t --as photos --yes", hint.Again("--as", "photos-2"), "sudo btrmesh restore t --yes --as photos-2"},
+		{"restore t --as=photos", hint.Again("--as", "my photos"), "sudo btrmesh restore t --as 'my photos'"},
 		{"restore -- -a", hint.Again("--overwrite", ""), "sudo btrmesh restore --overwrite -- -a"},
 		{"task list", hint.Status, "btrmesh status"},
 	} {

@@ -24,7 +24,7 @@ func modeWith(f namedFlag) mode {
 
 var (
 	anyMode       = mode{"on this command", func(*session) bool { return true }}
-	fixedTextMode = mode{"on this file", func(s *session) bool { return s.line.Command.Name != "samba" }}
+	fixedTextMode = mode{"on this file", func(s *session) bool { return s.arg(0) != "samba" }}
 	backupMode    = mode{"when reading a disk or vault directly", (*session).readsBackup}
 	successorMode = mode{"with NEW", func(s *session) bool { return s.arg(1) != "" }}
 	unpinnedMode  = mode{"without --pin", func(s *session) bool { return !s.has(flagPin) && s.pinTerms() == control.PinTerms{} }}
@@ -43,15 +43,15 @@ var idleFlags = []struct {
 }{
 	{"appliance replace", successorMode, []namedFlag{flagNoWait}},
 	{"demo", anyMode, []namedFlag{flagJSON}},
-	{"failover", modeWith(flagUndo), []namedFlag{flagAllowMissing, flagSkipDamaged}},
+	{"failover", modeWith(flagUndo), []namedFlag{flagAllowMissing, flagSkipDamaged, flagNoLimit}},
 	{"generate", fixedTextMode, []namedFlag{flagJSON}},
 	{"metrics", modeWith(flagWrite), []namedFlag{flagJSON}},
 	{"ping", modeWith(flagData), []namedFlag{flagCount}},
 	{"recover", codelessMode, []namedFlag{flagAt}},
 	{"replica list", modeWith(flagFromDisk), []namedFlag{flagOn}},
-	{"replica restore", backupMode, []namedFlag{flagPool}},
-	{"replica restore", modeWith(flagTest), []namedFlag{flagAs, flagPool, flagSkipDamaged, flagNoLimit, flagDryRun}},
-	{"replica verify", modeWith(flagCancel), []namedFlag{flagDeep, flagNoNested}},
+	{"restore", backupMode, []namedFlag{flagPool}},
+	{"restore", modeWith(flagTest), []namedFlag{flagPool}},
+	{"verify", modeWith(flagCancel), []namedFlag{flagDeep, flagNoNested}},
 	{"service off", anyMode, []namedFlag{flagNow}},
 	{"snapshot create", unpinnedMode, []namedFlag{flagFor}},
 	{"status", modeWith(flagCheck), []namedFlag{flagVerbose}},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cpuguy83/go-md2man/v2/md2man"
@@ -66,7 +67,7 @@ func commandsMarkdown() string {
 		heading := "##" + strings.Repeat("#", strings.Count(t.path, " "))
 		fmt.Fprintf(&b, "\n%s %s\n\n%s\n", heading, t.fullName(), strings.TrimSpace(t.Usage+". "+withoutSyntax(t.description())))
 		if !t.isGroup() {
-			fmt.Fprintf(&b, "\nUsage: `%s`\n%s", t.synopsis(), flagsMarkdown(t.ownFlags()))
+			fmt.Fprintf(&b, "\nUsage: `%s`\n%s", t.synopsis(), flagsMarkdown(slices.Concat(t.doc.choices, t.ownFlags())))
 			fmt.Fprintf(&b, "\nExamples:\n\n```sh\n%s\n```\n", strings.Join(t.examples(), "\n"))
 		}
 	}

@@ -24,7 +24,6 @@ func rollbackCommand() command {
 			noLimitFlag(),
 		},
 		help: commandDoc{
-			group:   groupGetBack,
 			summary: "Return shares or folders to an earlier time, in place",
 			details: "Files that the snapshot lacks are removed, and unchanged files are not touched. The present state is pinned first. " +
 				"Nested subvolumes are included. Stop the programs that write to the shares beforehand. " +
@@ -58,15 +57,21 @@ func takeOverCommand(
 		flags: append([]cli.Flag{
 			flagAll.define(all),
 			flagFrom.define("the appliance `NAME` that has the shares now"),
-			allowMissingFlag(), skipDamagedFlag(),
+			allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
 		}, more...),
 		run: func(s *session) error {
+			if err := s.rejectEmpty(flagAs); err != nil {
+				return err
+			}
 			route := route
 			if s.has(flagUndo) {
 				route = control.RouteUndoFailover
 			}
 			return confirmAndChangeShares(s, route, func(dry control.Dry) control.TakeOver {
-				return control.TakeOver{Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), Tolerance: s.tolerance(), Dry: dry}
+				return control.TakeOver{
+					Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), As: s.text(flagAs),
+					Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), Dry: dry,
+				}
 			})
 		},
 	}.command()
@@ -74,19 +79,18 @@ func takeOverCommand(
 
 func failoverCommand() command {
 	help := commandDoc{
-		group:   groupGetBack,
 		summary: "Make the copies of another appliance's shares live here",
 		details: "Run it on the appliance that has the copies. The shares are then replicated back. If the other appliance " +
-			"still works, run handover there first.",
+			"still works, run handover there first. It also accepts a relayed copy. To choose among several copies, give SHARE as a replica.",
 		examples: []string{"sudo btrmesh failover --all --from nas-a", "sudo btrmesh failover --all --from nas-a --undo"},
 	}
 	return takeOverCommand("failover", control.RouteFailover, "all shares of that appliance that have a copy here", help,
+		flagAs.define("give the one live share the new `NAME`"),
 		flagUndo.define("end the failover without sending anything back; the shares stay here, read-only"))
 }
 
 func failbackCommand() command {
 	help := commandDoc{
-		group:   groupGetBack,
 		summary: "Take shares back after a failover, with their tasks and history",
 		details: "Run it on the original appliance, after a handover on the other one. The original shares are updated in place, " +
 			"and their present state is pinned first.",
@@ -97,15 +101,18 @@ func failbackCommand() command {
 
 func handoverCommand() command {
 	return leaf{
-		name: "handover", args: []string{"[SHARE...]"}, dry: true, slow: true, needs: []namedFlag{flagTo},
+		name: "handover", args: []string{"[SHARE...]"}, dry: true, slow: true, check: checkHandover,
 		flags: []cli.Flag{
 			flagAll.define("the shares that came from that appliance in a failover, or else all that are replicated to it"),
-			flagTo.define("the appliance `NAME` that takes over"),
+			flagTo.define("the `APPLIANCE` that takes over, or APPLIANCE:POOL (required without --undo)"),
+			flagUndo.define("make the shares writable again; without SHARE, all that were not taken over"),
 			flagForGood.define("after a failover, leave the shares there; the old ones here become read-only, and their tasks stop"),
 		},
 		run: func(s *session) error {
 			req := func(dry control.Dry) control.HandOverShares {
-				return control.HandOverShares{Shares: s.args(), All: s.has(flagAll), To: s.text(flagTo), ForGood: s.has(flagForGood), Dry: dry}
+				return control.HandOverShares{
+					Shares: s.args(), All: s.has(flagAll), To: s.text(flagTo), ForGood: s.has(flagForGood), Undo: s.has(flagUndo), Dry: dry,
+				}
 			}
 			if s.has(flagForGood) {
 				return confirmAndChangeShares(s, control.RouteHandOverShares, req)
@@ -113,13 +120,21 @@ func handoverCommand() command {
 			return changeShares(s, control.RouteHandOverShares, req(s.dry))
 		},
 		help: commandDoc{
-			group:   groupGetBack,
 			summary: "Stop writes and send the last changes, before a failover or failback",
 			details: "Run it on the appliance that has the live shares. It waits while a program has a file open for writing. " +
-				"Until the other appliance takes over, task takeback undoes it.",
-			examples: []string{"sudo btrmesh handover --all --to nas-a", "sudo btrmesh handover --all --to nas-b --for-good"},
+				"Until the other appliance takes over, --undo reverses it.",
+			examples: []string{
+				"sudo btrmesh handover --all --to nas-a", "sudo btrmesh handover --undo", "sudo btrmesh handover --all --to nas-b --for-good",
+			},
 		},
 	}.command()
+}
+
+func checkHandover(c *cli.Context) error {
+	if flagUndo.value(c) {
+		return nil
+	}
+	return checkRequired(c, flagTo)
 }
 
 // previewShares returns the result of a dry run.

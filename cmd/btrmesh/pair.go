@@ -22,7 +22,7 @@ import (
 
 func pairCommand() command {
 	return group("pair",
-		commandDoc{group: groupSetUp, summary: "Add appliances to the mesh"},
+		commandDoc{summary: "Add appliances to the mesh"},
 		leaf{
 			name: "invite", run: runPairInvite,
 			flags: append(grantFlags("allow the joining appliance to replicate into the local `POOL`"),

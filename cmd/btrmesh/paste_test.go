@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/hint"
-	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 )
 
@@ -32,10 +30,8 @@ func serveName(t *testing.T, name string) (socket string) {
 	change := control.TaskChange{Task: &control.Task{Name: name, Replica: name}, Run: 1}
 	answerWith(s, control.RouteTaskAdd, change)
 	answerWith(s, control.RouteTaskDisable, change)
-	answerWith(s, control.RouteTaskHandOverFollow, control.Handover{Begun: true, Done: &change})
 	answerWith(s, control.RouteTaskRun, control.RunStarted{Task: name, Run: 1})
 	answerWith(s, control.RouteRunFollow, control.Run{Result: control.ResultUnchanged})
-	answerWith(s, control.RouteReplicaPromote, control.RestoredShare{Replica: name, CopyHint: hint.Text(step.FailOver("nas-b", name).String())})
 	answerWith(s, control.RouteJoin, control.Joined{Inviter: "nas-b", Pools: []string{name}})
 	answerWith(s, control.RouteApplianceLanes, control.LineChange{Appliance: name})
 	answerWith(s, control.RouteApplianceLimit, control.LineChange{Appliance: name, LimitBytesPerSecond: new(int64(1))})
@@ -61,8 +57,8 @@ func TestHints_SurvivePasting(t *testing.T) {
 	for _, name := range []string{"a$(touch X)", "WD Elements", "it's"} {
 		socket := serveName(t, name)
 		for _, line := range []string{
-			"task add x --to b --pool p --every 60", "task disable x", "task run x", "task handover x",
-			"replica promote x", "pair join CODE --at b",
+			"task add x --to b --pool p --every 60", "task disable x", "task run x",
+			"pair join CODE --at b",
 			"appliance lanes x tcp", "appliance limit x 5M", "appliance remove x", "appliance keep x",
 		} {
 			_, stdout, stderr := runArgs(t, append(strings.Fields(line), "--yes", "--socket", socket)...)

@@ -17,7 +17,6 @@ func protectCommand() command {
 		name: "protect", args: []string{"[SHARE...]"}, dry: true, long: true, check: checkSettingFlags, run: runProtect,
 		flags: append(policyFlags(), flagPolicy.define("create or extend `POLICY` (default: one with the same targets)")),
 		help: commandDoc{
-			group:   groupSetUp,
 			summary: "Keep copies of all shares, or of the named ones",
 			details: "It creates or extends a policy. A new one keeps one copy every 5 minutes, and an existing one keeps " +
 				"the settings that you omit. A setting changes only the existing copies of the named shares in the named places, " +

@@ -33,7 +33,6 @@ func recoverCommand() command {
 			flagAsOf.define("first return a versioned bucket or a friend's vault to its state at `TIME`, before it was attacked"),
 		},
 		help: commandDoc{
-			group:   groupGetBack,
 			summary: "Restore the shares of a dead disk or a lost appliance",
 			details: "It shows its plan and overwrites no file. With names, it restores only those shares, in that order. " +
 				"Repeat it to continue after an interruption.\n\n" +
@@ -107,7 +106,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 		scope.Adopt = true
 		req.Scope = scope
 	}
-	done, err := await(s, control.RouteRecover, req, func(string) string {
+	done, err := await(s, control.RouteRecover, req, func(control.Operation) string {
 		return "the recovery continues in the background. Repeat the command to follow it."
 	})
 	if err != nil || s.json {

@@ -95,21 +95,20 @@ func replicasOnDisk(backup *browse.Backup, _ control.Where) (list []control.Repl
 	return list, nil
 }
 
-func snapshotsOnDisk(backup *browse.Backup, req control.SnapshotsRequest) (list []control.ReplicaSnapshot, _ error) {
-	r, err := findNamed(namedReplicas(backup), req.Replica)
+func snapshotsOnDisk(_ context.Context, backup *browse.Backup, req control.ListSnapshots) (list []control.Snapshot, _ error) {
+	r, err := findNamed(namedReplicas(backup), req.Share)
 	for _, s := range slices.Backward(r.Snapshots) {
-		list = append(list, control.ReplicaSnapshot{
-			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, Problem: s.Problem,
-		})
+		held := control.SnapshotCopy{Pool: backup.Location, Replica: r.addresses[0], Problem: s.Problem}
 		if backup.Kind == browse.OnDisk {
-			list[len(list)-1].Path = path.Clean(r.DataPath(s))
+			held.Path = path.Clean(r.DataPath(s))
 		}
+		list = append(list, control.Snapshot{Name: s.Dir, UUID: s.Snapshot, TakenAt: s.Taken, Copies: []control.SnapshotCopy{held}})
 	}
 	return list, err
 }
 
-// restoreReplicaFromDisk copies a replica to the path in --as.
-func (s *session) restoreReplicaFromDisk() error {
+// restoreShareFromDisk copies a replica to the path in --as.
+func (s *session) restoreShareFromDisk() error {
 	if !path.IsAbs(s.text(flagAs)) || s.has(flagTest) {
 		return problem.Usage("with --from or --from-disk, give the absolute path of the new share with --as, and omit --test.")
 	}
@@ -117,7 +116,7 @@ func (s *session) restoreReplicaFromDisk() error {
 		return err
 	}
 	req := fileapi.RestoreFile{
-		Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(),
+		Path: apiPath(s.arg(0)), At: s.text(flagAt), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(),
 		DryRun: s.dry.DryRun,
 	}
 	return s.restoreFile(req, func(

@@ -11,7 +11,6 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/say"
 )
 
 func runTaskRun(s *session) error {
@@ -160,9 +159,9 @@ func asRun(o control.Operation) control.Run {
 
 // await follows an operation to its end.
 func await[Req any](
-	s *session, route control.Route[Req, control.Operation], req Req, left func(subject string) string,
+	s *session, route control.Route[Req, control.Operation], req Req, left func(control.Operation) string,
 ) (control.Operation, error) {
-	last, err := follow(s, route, req, asRun, func(o control.Operation) string { return left(o.Subject) })
+	last, err := follow(s, route, req, asRun, left)
 	if err == nil && last.Error != nil {
 		err = last.Error
 	}
@@ -170,25 +169,4 @@ func await[Req any](
 		return last, lost.Fact("repeat the command when the daemon runs again")
 	}
 	return last, err
-}
-
-func runTaskRestore(s *session) error {
-	req := control.RestoreTask{
-		Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot), Tolerance: s.tolerance(), Bandwidth: s.bandwidth(),
-		Dry: s.dry,
-	}
-	done, err := await(s, control.RouteTaskRestore, req, func(string) string {
-		return "the restore continues in the background. Repeat the command to follow it."
-	})
-	if err != nil || s.json {
-		return err
-	}
-	if s.dry.DryRun {
-		lines := append([]string{"Would restore " + req.As + " from snapshot " + done.Snapshot + " (nothing changed):"},
-			s.RestorePlanWithGaps(done.Restore)...)
-		return s.block(append(lines, restoreWarningLines(warningsOf(done))...)...)
-	}
-	from := cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot")
-	result := "✓ restored " + req.As + " as a writable share from " + from + " of " + done.Subject + ". Replication is not affected."
-	return s.block(withNext(withWarnings(result, warningsOf(done)), done.Next.Strings())...)
 }

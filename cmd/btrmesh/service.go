@@ -66,7 +66,7 @@ func serviceWord(on bool) string {
 
 func webCommand() command {
 	return group("web",
-		commandDoc{group: groupSetUp, summary: "Configure access to the web UI"},
+		commandDoc{summary: "Configure access to the web UI"},
 		leaf{
 			name: "setup", run: runWebSetup,
 			help: commandDoc{

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -25,9 +24,9 @@ var flagFor = newParsedFlag("for", input.SecondsOrOff)
 func snapshotCommand() command {
 	share, one := []string{"SHARE"}, []string{"SHARE", "SNAPSHOT"}
 	return group("snapshot",
-		commandDoc{group: groupEveryDay, summary: "List, create, pin, compare and delete snapshots"},
+		commandDoc{summary: "List, create, pin, compare and delete snapshots"},
 		leaf{
-			name: "list", args: share, slow: true, run: runSnapshotList,
+			name: "list", args: share, slow: true, from: true, run: runSnapshotList,
 			flags: []cli.Flag{flagVerbose.define("print a row for each place, with every reason to keep the snapshot", "v")},
 			help: commandDoc{
 				summary: "Show where each snapshot is, why it is kept and what changed",
@@ -63,15 +62,6 @@ func snapshotCommand() command {
 			},
 		},
 		leaf{
-			name: "acknowledge", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotAcknowledge,
-			help: commandDoc{
-				summary: "End the alarm of a snapshot on this appliance",
-				details: "A snapshot is kept and reported if a mass change followed it, or if a restore left out its newer work. " +
-					"Restore what you need from it first. SNAPSHOT may be omitted if there is only one alarm.",
-				examples: []string{"sudo btrmesh snapshot acknowledge photos@nas-a 20261222T140000Z"},
-			},
-		},
-		leaf{
 			name: "delete", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotDelete,
 			flags: []cli.Flag{flagBefore.define("delete all snapshots older than the one that was current at `TIME`")},
 			help: commandDoc{
@@ -94,7 +84,7 @@ func (s *session) pinTerms() control.PinTerms {
 }
 
 func runSnapshotList(s *session) error {
-	a, err := call(s, control.RouteSnapshots, control.ListSnapshots{Share: s.arg(0)})
+	a, err := callOrRead(s, control.RouteSnapshots, snapshotsOnDisk, control.ListSnapshots{Share: s.arg(0)})
 	if err != nil {
 		return err
 	}
@@ -105,10 +95,11 @@ func runSnapshotList(s *session) error {
 			files, written = textCell(fmt.Sprintf("+%d ~%d -%d", c.Added, c.Modified, c.Deleted)), s.bytes(&c.Bytes)
 		}
 		add := func(copies []control.SnapshotCopy, keptBy string) {
-			places := each(copies, func(c control.SnapshotCopy) string { return c.Appliance + ":" + c.Pool })
-			rows = append(rows, row{false, []cell{
-				textCell(snap.Name), s.at(snap.TakenAt), files, written, s.placeCell(places...), textCell(keptBy),
-			}})
+			where := s.placeCell(each(copies, func(c control.SnapshotCopy) string { return c.Appliance + ":" + c.Pool })...)
+			if s.readsBackup() { // only a daemon knows the retention
+				where, keptBy = textCell(copies[0].Pool), copies[0].Problem
+			}
+			rows = append(rows, row{false, []cell{textCell(snap.Name), s.at(snap.TakenAt), files, written, where, textCell(keptBy)}})
 		}
 		if !s.has(flagVerbose) {
 			add(snap.Copies, s.KeptAnywhere(snap.Copies))
@@ -183,24 +174,4 @@ func runSnapshotDelete(s *session) error {
 		}
 		return s.confirm("share", c.Share, lines("This permanently deletes %s of %s on %s.", c)...)
 	}, func(c control.SnapshotChange) []string { return lines("✓ Deleted %s of %s on %s.", c) })
-}
-
-func runSnapshotAcknowledge(s *session) error {
-	req := control.AcknowledgeSnapshot{Share: s.arg(0), Snapshot: s.arg(1), Dry: s.dry}
-	return ask(s, control.RouteSnapshotAcknowledge, req, s.acknowledged)
-}
-
-// acknowledged describes the result of acknowledging alarms.
-func (s *session) acknowledged(c control.SnapshotChange) []string {
-	switch {
-	case c.Unchanged:
-		return []string{c.Share + " has no such alarm; nothing changed."}
-	case c.Pin == nil:
-		return []string{fmt.Sprintf("✓ Acknowledged snapshot %s of %s. Retention may now delete it.", c.Snapshots[0], c.Share)}
-	case len(c.Snapshots) > 1:
-		return []string{fmt.Sprintf("✓ Acknowledged %d mass changes of %s. Snapshots %s stay pinned.",
-			len(c.Snapshots), c.Share, strings.Join(c.Snapshots, ", "))}
-	default:
-		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.", c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
-	}
 }

@@ -28,7 +28,6 @@ func spaceCommand() command {
 			flagSpaceVault.define("show only the newest files and the history in `VAULT`"),
 		},
 		help: commandDoc{
-			group:   groupEveryDay,
 			summary: "Show what uses the space, and how to free it",
 			details: "It covers the local pools and the copies that other appliances keep for this one, and needs no quotas. " +
 				"Sizes are estimates from a few seconds of sampling. With SHARE, it lists every way to free that share's space. " +

@@ -29,7 +29,6 @@ func statusCommand() leaf {
 		},
 		run: runStatus,
 		help: commandDoc{
-			group:   groupEveryDay,
 			summary: "Show whether your shares are safe, or the copies of one share",
 			details: "It prints the verdict, one line per place and one entry per problem. With --verbose, " +
 				"it prints tables of all shares, tasks and replicas. If a share is named like an appliance, write POOL:SHARE.",
@@ -40,7 +39,7 @@ func statusCommand() leaf {
 
 func clusterCommand() command {
 	status := statusCommand()
-	status.help = commandDoc{prefer: "status", summary: "Show the status of the mesh", examples: []string{"btrmesh cluster status"}}
+	status.help = commandDoc{summary: "Show the status of the mesh", examples: []string{"btrmesh cluster status"}}
 	return group("cluster", commandDoc{summary: "Inspect the whole mesh"}, status)
 }
 

@@ -15,7 +15,6 @@ func syncCommand() command {
 		name: "sync", args: []string{"[SHARE...]"}, dry: true, long: true, run: runSync,
 		flags: []cli.Flag{flagTo.define("copy only to `PLACE`: an appliance, a pool, a vault or the mount point of a disk")},
 		help: commandDoc{
-			group:   groupEveryDay,
 			summary: "Copy the latest changes now and wait",
 			details: "It runs every enabled task of the shares and their nested subvolumes, or of all shares. " +
 				"It fails if a copy fails, or if no place has the present state of a share. A place with --away may be absent, " +

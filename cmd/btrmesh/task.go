@@ -121,36 +121,6 @@ func taskCommand() command {
 			},
 		},
 		leaf{
-			name: "handover", args: task, dry: true, run: runTaskHandOver,
-			help: commandDoc{
-				summary: "Prepare a planned failover without losing writes",
-				details: "Makes the share read-only, sends its last changes and disables the task. Afterwards, run btrmesh " +
-					"replica promote on the target.",
-				examples: []string{"sudo btrmesh task handover photos-nas-b"},
-			},
-		},
-		leaf{
-			name: "takeback", args: task, dry: true, run: runTaskTakeBack,
-			help: commandDoc{
-				summary:  "Undo a handover before the replica is promoted",
-				examples: []string{"sudo btrmesh task takeback photos-nas-b"},
-			},
-		},
-		leaf{
-			name: "restore", args: task, dry: true,
-			run: runTaskRestore, needs: []namedFlag{flagAs},
-			flags: []cli.Flag{
-				flagAs.define("`NAME` of the new share"),
-				flagSnapshot.define("`SNAPSHOT` to restore, by name or time (default: the newest intact one)"),
-				allowMissingFlag(), skipDamagedFlag(), noLimitFlag(),
-			},
-			help: commandDoc{
-				summary:  "Restore a snapshot as a new share on the source",
-				details:  "By default it uses the newest intact snapshot, whether that is local, on a target or relayed.",
-				examples: []string{"sudo btrmesh task restore photos-nas-b --as photos-restored"},
-			},
-		},
-		leaf{
 			name: "cancel", args: task, run: forEachTask(runTaskCancel),
 			help: commandDoc{
 				summary:  "Cancel the current run or restore of a task",
@@ -331,14 +301,6 @@ func runTaskCancel(s *session) error {
 		}
 		return []string{fmt.Sprintf("✓ %s run %d stops at its next checkpoint. The next run resumes from there.",
 			c.Task.Name, c.Run)}
-	})
-}
-
-func runTaskTakeBack(s *session) error {
-	req := control.TaskRequest{Task: s.arg(0), Dry: s.dry}
-	return ask(s, control.RouteTaskTakeBack, req, func(c control.TaskChange) []string {
-		return []string{fmt.Sprintf("✓ %s is writable here again, and %s runs %s.", c.Task.Share, c.Task.Name,
-			say.Schedule(c.Task.TaskSettings))}
 	})
 }
 

@@ -21,7 +21,7 @@ import (
 func vaultCommand() command {
 	cancel := flagCancel.define("stop the check or prune that is running")
 	return group("vault",
-		commandDoc{group: groupSetUp, summary: "Keep encrypted copies on a disk, server or bucket, or at a friend's"},
+		commandDoc{summary: "Keep encrypted copies on a disk, server or bucket, or at a friend's"},
 		leaf{
 			name: "add", args: []string{"NAME", "LOCATION"}, dry: true, long: true, takesSecret: true, run: runVaultAdd,
 			flags: []cli.Flag{
@@ -279,7 +279,7 @@ func runVaultSheet(s *session) error {
 	})
 }
 
-func continuesInBackground(string) string {
+func continuesInBackground(control.Operation) string {
 	return "the work continues in the background. Repeat the command to follow it, or add --cancel to stop it."
 }
 

@@ -127,7 +127,7 @@ func TestRestore_RefusalsChangeNothing(t *testing.T) {
 		"too early":               {path: "photos/file", at: "2026-11-30", code: problem.CodeSnapshotNotFound},
 		"bad time":                {path: "photos/file", at: "soon", code: problem.CodeUsage},
 	} {
-		err := f.restore(t.Context(), fileapi.RestoreFile{Path: c.path, At: c.at, To: c.to, Overwrite: true})
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: c.path, At: c.at, To: c.to, Overwrite: true, Force: true})
 		if err == nil || problem.AsError(err).Code != c.code {
 			t.Errorf("%s: error is %v, want %s", name, err, c.code)
 		}
@@ -141,7 +141,7 @@ func TestRestore_ChoosesSnapshotAndReplacesLink(t *testing.T) {
 	f := newFixture(t, "echo 1 >file", "echo 2 >file", "echo 3 >file", "true")
 	f.shell(f.share, `ln -s "$OUTSIDE/file" file`)
 	for at, want := range map[string]string{"": "3", "yesterday": "2", "2026-12-02 11:00": "1", "20261202T120000Z": "2"} {
-		err := f.restore(t.Context(), fileapi.RestoreFile{Path: "file", Cwd: f.share, At: at, Overwrite: true})
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: "file", Cwd: f.share, At: at, Overwrite: true, Force: true})
 		if got := f.shell(f.share, `cat file "$OUTSIDE/file"`); err != nil || got != want+" private" {
 			t.Errorf("at %q: read %q, %v; want version %s", at, got, err, want)
 		}
@@ -155,7 +155,7 @@ func TestRestore_InterruptionLeavesNothing(t *testing.T) {
 	for _, path := range []string{"photos/dir", "photos/dir/file"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		f.stores = []Store{&faulty{Store: f.local, midway: func() error { cancel(); return nil }}}
-		err := f.restore(ctx, fileapi.RestoreFile{Path: path, Overwrite: true})
+		err := f.restore(ctx, fileapi.RestoreFile{Path: path, Overwrite: true, Force: true})
 		if after := f.state(); !errors.Is(err, context.Canceled) || after != before {
 			t.Errorf("%s: %v, with the files %s", path, err, after)
 		}

@@ -118,7 +118,7 @@ func (t tree) planJournal(ctx context.Context, dir liveDir, dest destination, re
 		return journalPlan{}, err
 	}
 	reason := "it is the journal of another state of " + shell.EscapePath(database) + ", and would corrupt that database"
-	if req.Undoable {
+	if !req.Force {
 		return journalPlan{}, t.refuseMix(dest, reason)
 	}
 	return journalPlan{warning: reason + " unless you restore it too"}, nil // as a script does that restores one file after another

@@ -24,7 +24,7 @@ func TestRestore_KeepsDatabaseWithItsJournal(t *testing.T) {
 		refused = "refused"
 	)
 	overwrite := func(path string) fileapi.RestoreFile {
-		return fileapi.RestoreFile{Path: "photos/" + path, Overwrite: true, Undoable: true}
+		return fileapi.RestoreFile{Path: "photos/" + path, Overwrite: true}
 	}
 	to := func(path, to string) fileapi.RestoreFile { return fileapi.RestoreFile{Path: "photos/" + path, To: to} }
 	for name, test := range map[string]struct {
@@ -52,7 +52,7 @@ func TestRestore_KeepsDatabaseWithItsJournal(t *testing.T) {
 		"beside":              {closed + "; hot db-journal 1", crashed, to("db", "old"), "./db=2 ./db-wal=2 ./old=1 ./old-journal=1"},
 		"interrupted":         {open, "wal db-wal 1", to("db", ""), "./db=1 ./db-wal=1"},
 		"journal came along":  {open, open, to("db-wal", ""), "./db=1 ./db-wal=1"},
-		"journal first":       {open, newer, to("db-wal", ""), "./db=2 ./db-wal=1"},
+		"journal first":       {open, newer, fileapi.RestoreFile{Path: "photos/db-wal", Force: true}, "./db=2 ./db-wal=1"},
 		"folder with both":    {open, crashed, overwrite("."), "./db=1 ./db-wal=1"},
 		"newer database":      {"echo 1 >a", crashed, overwrite("."), "./a=1 ./db=2 ./db-wal=2"},
 	} {
@@ -86,7 +86,7 @@ func TestRestore_BatchReplacesDatabaseAndJournal(t *testing.T) {
 		f.shell(f.share, journalScript+"echo 2 >db; wal db-wal 2")
 		f.Batch = nil
 		for _, name := range order {
-			f.Batch = append(f.Batch, fileapi.RestoreFile{Path: "photos/" + name, At: "latest", Overwrite: true, Undoable: true})
+			f.Batch = append(f.Batch, fileapi.RestoreFile{Path: "photos/" + name, At: "latest", Overwrite: true})
 		}
 		for _, req := range f.Batch {
 			if err := f.restore(t.Context(), req); err != nil {

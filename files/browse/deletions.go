@@ -20,7 +20,7 @@ func (h *history) readSince(req fileapi.RestoreFile) (time.Time, error) {
 	switch {
 	case req.Since == "":
 		return time.Time{}, nil
-	case req.At != "" || req.Overwrite || !req.Missing:
+	case req.At != "" || req.Overwrite:
 		return time.Time{}, problem.Usage("--since selects among the missing files of a folder, so it excludes --at and --overwrite.")
 	case isLatest(req.Since) || snapshotName.MatchString(req.Since):
 		s, err := h.choose(req.Since)

@@ -39,7 +39,7 @@ func TestRestore_SinceSelectsRecentDeletions(t *testing.T) {
 		"latest":           "./c=3",
 	} {
 		f := withThreeDeletions(t)
-		f.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, Since: since})
+		f.mustRestore(fileapi.RestoreFile{Path: "photos", Since: since})
 		if got := f.shell(f.share, listFiles); got != want {
 			t.Errorf("since %s: the share has %s, want %s", since, got, want)
 		}
@@ -55,7 +55,7 @@ func TestRestore_SinceIncludesDeletionsWhileTheClockWasBehind(t *testing.T) {
 		taken := december(i+1).AddDate(-1, 0, 0)
 		f.local.Add(Snapshot{Origin: id, Name: btrfs.SnapshotName(taken), Taken: taken}, id)
 	}
-	f.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, Since: "today"})
+	f.mustRestore(fileapi.RestoreFile{Path: "photos", Since: "today"})
 	if got, want := f.shell(f.share, listFiles), "./a=2 ./b=3"; got != want {
 		t.Errorf("the share has %s, want %s", got, want)
 	}
@@ -70,7 +70,6 @@ func TestRestore_SinceRefusesBadInput(t *testing.T) {
 		{Path: "photos", Since: "today", Overwrite: true},
 		{Path: "photos/a", Since: "today"},
 	} {
-		req.Missing = true
 		if err := f.restore(t.Context(), req); err == nil || problem.AsError(err).Code != problem.CodeUsage || f.shell(f.share, "ls") != "" {
 			t.Errorf("%+v: %v", req, err)
 		}
@@ -85,7 +84,7 @@ func TestRestore_GroupsByTimeOfDeletion(t *testing.T) {
 	}
 	f := withThreeDeletions(t)
 	for _, dry := range []bool{true, false} {
-		got := f.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, DryRun: dry}).Deletions
+		got := f.mustRestore(fileapi.RestoreFile{Path: "photos", DryRun: dry}).Deletions
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("dry run %t: the groups are %+v", dry, got)
 		}
@@ -96,7 +95,7 @@ func TestRestore_OverwriteNamesTheFilesThatItLeft(t *testing.T) {
 	f := newFixture(t, "mkdir -p d/sub; echo old | tee d/db d/sub/f")
 	f.shell(f.share, "mkdir -p d/sub d/new; echo new | tee d/db d/db-wal d/sub/g d/new/h outside")
 	f.withSaves("true")
-	result := f.mustRestore(fileapi.RestoreFile{Path: "photos/d", At: "latest", Overwrite: true, Undoable: true})
+	result := f.mustRestore(fileapi.RestoreFile{Path: "photos/d", At: "latest", Overwrite: true})
 	if strings.Join(result.Left, " ") != "db-wal new sub/g" || !result.CanRollBack {
 		t.Errorf("result: %+v", result)
 	}

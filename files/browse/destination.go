@@ -46,8 +46,6 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req fileapi.Re
 		err = fail.BadDestination(dest.name, "the directory "+path.Dir(dest.name)+" does not exist")
 	case dest.Exists && dest.IsDir != file.IsDir():
 		err = fail.BadDestination(dest.name, filetree.ErrConflict.Error())
-	case dest.IsDir && !req.Overwrite && !req.Missing:
-		err = fail.FolderExists(dest.name, missingCommand(h, dest, req))
 	case slices.Contains(b.Pools, name): // a merge could reach the pool's private directory
 		err = fail.BadDestination(dest.name, "it is the top directory of a pool")
 	default:
@@ -60,15 +58,6 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req fileapi.Re
 // isOriginalPlace reports whether dest is the requested path in the live share.
 func (h *history) isOriginalPlace(dest destination) bool {
 	return h.share.Dir != "" && dest.name == shell.EscapePath(path.Join(h.share.Dir, h.path))
-}
-
-// missingCommand returns the command that restores only the missing files of the requested directory.
-func missingCommand(h *history, dest destination, req fileapi.RestoreFile) hint.Hint {
-	command := hint.Restore.For(h.subject()).With("--at", req.At)
-	if req.To != "" {
-		return command.With("--to", dest.name)
-	}
-	return command
 }
 
 func (b *Browser) destinationPath(h *history, file filetree.Entry, req fileapi.RestoreFile) (string, error) {

@@ -76,7 +76,7 @@ func TestRestore_RefillsExFAT(t *testing.T) {
 	f := newFixture(t, `mkdir -p d/x:y; cd d; echo colon >a:b; echo plain >a_b; echo upper >NAME; echo lower >name
 		echo inner >x:y/file; ln -s a_b link`)
 	usb := f.mountExFAT("umask=0")
-	req := fileapi.RestoreFile{Path: "photos/d", To: usb + "/", Missing: true}
+	req := fileapi.RestoreFile{Path: "photos/d", To: usb + "/"}
 	const check = `cd d; cat a_b a_b~* NAME name~* x_y~*/file; find . -type f | wc -l`
 	for _, step := range []struct {
 		script  string
@@ -110,7 +110,7 @@ func TestRestore_ExplainsProtectedDirectory(t *testing.T) {
 	f := newFixture(t, "mkdir d; echo old >d/file")
 	etc := f.mount("mkdir -p real/d; echo live >real/d/file; mount --bind -o ro real usb")
 	f.Sandbox.ReadOnly = []string{etc}
-	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d", To: etc + "/d", Overwrite: true, DryRun: true})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d", To: etc + "/d", Overwrite: true, Force: true, DryRun: true})
 	if err == nil || !strings.Contains(err.Error(), "sandbox") {
 		t.Fatalf("error is %v", err)
 	}

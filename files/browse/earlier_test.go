@@ -26,13 +26,12 @@ func TestRestore_DeletedFolderHasAllItsFiles(t *testing.T) {
 		isReplica bool
 		want      string
 	}{
-		"restore":        {req: fileapi.RestoreFile{Missing: true}, want: all},
-		"file restore":   {want: all},
-		"elsewhere":      {req: fileapi.RestoreFile{Missing: true}, to: "copy", want: all},
+		"restore":        {want: all},
+		"elsewhere":      {to: "copy", want: all},
 		"from a copy":    {to: "copy", isReplica: true, want: all},
-		"since":          {req: fileapi.RestoreFile{Missing: true, Since: "2026-12-02 18:00"}, want: "./a=2 ./kept/z=2 ./shape=2 ./sub/x=2"},
-		"at a time":      {req: fileapi.RestoreFile{Missing: true, At: "2026-12-03"}},
-		"with its share": {req: fileapi.RestoreFile{Missing: true, Path: "photos"}, want: all},
+		"since":          {req: fileapi.RestoreFile{Since: "2026-12-02 18:00"}, want: "./a=2 ./kept/z=2 ./shape=2 ./sub/x=2"},
+		"at a time":      {req: fileapi.RestoreFile{At: "2026-12-03"}},
+		"with its share": {req: fileapi.RestoreFile{Path: "photos"}, want: all},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, halfDeleted...)
@@ -93,7 +92,7 @@ func TestRestore_DeletedFolderMixesNoDatabase(t *testing.T) {
 	f := newFixture(t,
 		"mkdir -p d/.git/refs/heads; echo 1 | tee d/db d/db-wal d/lost d/lost-wal d/.git/refs/heads/main",
 		"mkdir -p d/.git/refs/heads; echo 22 | tee d/db d/lost-wal d/.git/packed-refs")
-	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d", Missing: true})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d"})
 	if got := f.shell(f.share+"/d", listFiles); got != "./.git/packed-refs=22 ./db=22 ./lost-wal=22" {
 		t.Errorf("restored %s", got)
 	}

@@ -39,7 +39,7 @@ func TestRestore_ReportsPlaceThatMayHaveNewerVersion(t *testing.T) {
 		"a time after its newest": {known: upTo(1), req: fileapi.RestoreFile{At: "yesterday"}, want: "2"},
 		"an unknown name":         {req: fileapi.RestoreFile{At: "20261201T130000Z"}, code: problem.CodePeerUnreachable},
 		"a dry run":               {req: fileapi.RestoreFile{DryRun: true}, code: problem.CodeRestoreIncomplete},
-		"over a live file":        {req: fileapi.RestoreFile{Overwrite: true}, code: problem.CodePeerUnreachable, want: "live"},
+		"over a live file":        {req: fileapi.RestoreFile{Overwrite: true, Force: true}, code: problem.CodePeerUnreachable, want: "live"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, "echo 1 >file", "echo 2 >file", "true")

@@ -15,7 +15,7 @@ func (f *fixture) refill(at string) (warnings string) {
 	f.t.Helper()
 	var results [2]fileapi.FileRestore
 	for i, isDry := range []bool{true, false} {
-		req := fileapi.RestoreFile{Path: "photos", At: at, Missing: true, DryRun: isDry}
+		req := fileapi.RestoreFile{Path: "photos", At: at, DryRun: isDry}
 		err := f.Restore(f.t.Context(), req, func(r fileapi.FileRestore) error {
 			results[i] = r
 			return nil
@@ -42,7 +42,7 @@ func TestRestore_MissingPassesOverRejectedStates(t *testing.T) {
 	if got := f.shell(f.share, listFiles); got != "./a=good ./d/b=good" || !strings.Contains(warnings, "ransom") {
 		t.Fatalf("files: %s; warnings: %s", got, warnings)
 	}
-	if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/ransom", Missing: true}); err != nil {
+	if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/ransom"}); err != nil {
 		t.Errorf("a request for a rejected file: %v", err)
 	}
 	f.refill("20261202T120000Z")
@@ -88,7 +88,7 @@ func TestRestore_MissingAtLatestLooksPastSavedState(t *testing.T) {
 func TestRestore_MissingPutsNoDatabaseBesideANewerJournal(t *testing.T) {
 	f := newFixture(t, "echo 1 | tee db other same same-wal")
 	f.shell(f.share, "echo 2 >db-wal; echo 1 >same-wal")
-	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos", Missing: true})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos"})
 	if err == nil || !strings.Contains(problem.AsError(err).Text(), "db-wal") {
 		t.Errorf("the restore ended with %v, want an error that names the journal", err)
 	}
@@ -106,7 +106,7 @@ func TestRestore_SuggestsNoVersionThatARollbackRejected(t *testing.T) {
 		f.local.snapshots[i].Share = share
 	}
 	f.shell(f.share, "cp -p "+f.dirs[btrfs.UUID{4}]+"/a .")
-	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/a", Missing: true, Overwrite: true})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/a", Overwrite: true})
 	if rejected := btrfs.SnapshotName(december(3)); err == nil || strings.Contains(problem.AsError(err).Text(), rejected) {
 		t.Errorf("the restore ended with %v, want a refusal that does not suggest snapshot %s", err, rejected)
 	}

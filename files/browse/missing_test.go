@@ -23,7 +23,7 @@ func TestRestore_MissingKeepsLiveFiles(t *testing.T) {
 			"mkdir -p d/sub; echo 2 | tee d/a d/edited d/sub/x",
 			"mkdir d; echo 3 >d/edited")
 		f.shell(f.share, "mkdir d; echo mine | tee d/edited d/new")
-		req := fileapi.RestoreFile{Path: "photos/d", At: at, Missing: true, DryRun: true}
+		req := fileapi.RestoreFile{Path: "photos/d", At: at, DryRun: true}
 		before := f.state()
 		if err := f.restore(t.Context(), req); err != nil || f.state() != before {
 			t.Fatalf("at %q: the dry run changed files or failed: %v", at, err)
@@ -44,14 +44,14 @@ func TestRestore_MissingDoesNotFollowLinks(t *testing.T) {
 	f := newFixture(t, "mkdir linked filed; echo old | tee linked/planted filed/inner gone")
 	f.shell(f.share, `ln -s "$OUTSIDE" linked; echo mine >filed`)
 	var result fileapi.FileRestore
-	err := f.Restore(t.Context(), fileapi.RestoreFile{Path: "photos", Missing: true}, func(r fileapi.FileRestore) error {
+	err := f.Restore(t.Context(), fileapi.RestoreFile{Path: "photos"}, func(r fileapi.FileRestore) error {
 		result = r
 		return nil
 	})
 	if got := f.shell(f.dir, listFiles); err != nil || got != "./outside/file=private ./tank/photos/filed=mine ./tank/photos/gone=old" {
 		t.Errorf("files: %s; error: %v", got, err)
 	}
-	if len(result.Warnings) != 2 || result.MissingPaths != 1 {
+	if len(result.Warnings) != 3 || result.MissingPaths != 1 { // one says that the fixture saves no state
 		t.Errorf("result: %+v", result)
 	}
 }
@@ -59,7 +59,7 @@ func TestRestore_MissingDoesNotFollowLinks(t *testing.T) {
 func TestRestore_MissingReportsUnsearchedPlace(t *testing.T) {
 	f := newFixture(t, "echo 1 >gone")
 	f.addOffline(Extent{})
-	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos", Missing: true})
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos"})
 	if got := f.shell(f.share, listFiles); err == nil || problem.AsError(err).Code != problem.CodeRestoreIncomplete || got != "./gone=1" {
 		t.Errorf("files: %s; error: %v", got, err)
 	}
@@ -70,9 +70,9 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 	f := newFixture(t, "echo good >file", damage, damage)
 	f.shell(f.share, damage+"; chmod --reference "+f.dirs[f.local.snapshots[2].Origin]+" .")
 	for _, req := range []fileapi.RestoreFile{
-		{Path: "photos/file", Missing: true, Overwrite: true},
-		{Path: "photos/file", Missing: true},
-		{Path: "photos", Missing: true, Overwrite: true},
+		{Path: "photos/file", Overwrite: true},
+		{Path: "photos/file"},
+		{Path: "photos", Overwrite: true},
 	} {
 		err := f.restore(t.Context(), req)
 		if err == nil {
@@ -83,7 +83,8 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 		}
 	}
 	f.shell(f.share, "echo new >file; touch -d @1000 file") // the same size and time
-	if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/file", Overwrite: true}); err != nil || f.shell(f.share, "cat file") != "bad" {
+	forced := fileapi.RestoreFile{Path: "photos/file", Overwrite: true, Force: true}
+	if err := f.restore(t.Context(), forced); err != nil || f.shell(f.share, "cat file") != "bad" {
 		t.Errorf("a file with other content was not restored: %v", err)
 	}
 }
@@ -91,17 +92,17 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 func TestRestore_PlainOverwriteCanBeRepeated(t *testing.T) {
 	f := newFixture(t, "echo old >file", "echo newest >file")
 	for range 2 {
-		err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/file", Overwrite: true})
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/file", Overwrite: true, Force: true})
 		if got := f.shell(f.share, "cat file"); err != nil || got != "newest" {
 			t.Errorf("restored %q, %v", got, err)
 		}
 	}
 }
 
-func TestRestore_UndoableOverwriteNeedsSavedState(t *testing.T) {
+func TestRestore_OverwriteNeedsSavedState(t *testing.T) {
 	f := newFixture(t, "echo old >file")
 	f.shell(f.share, "echo mine >file")
-	req := fileapi.RestoreFile{Path: "photos/file", Overwrite: true, Undoable: true}
+	req := fileapi.RestoreFile{Path: "photos/file", Overwrite: true}
 	if err := f.restore(t.Context(), req); err == nil || f.shell(f.share, "cat file") != "mine" {
 		t.Fatalf("the file was overwritten without a way back: %v", err)
 	}
@@ -113,15 +114,6 @@ func TestRestore_UndoableOverwriteNeedsSavedState(t *testing.T) {
 	f.SaveResult = func(context.Context, string) error { return nil }
 	if err := f.restore(t.Context(), req); err != nil || saved != "./file=mine" || f.shell(f.share, "cat file") != "old" {
 		t.Errorf("saved %q; error: %v", saved, err)
-	}
-}
-
-func TestRestore_ExistingFolderHintsAtMissingFiles(t *testing.T) {
-	f := newFixture(t, "mkdir 'a b'")
-	f.shell(f.share, "mkdir 'a b'")
-	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/a b"})
-	if err == nil || !strings.HasPrefix(problem.AsError(err).Hints[0].String(), "sudo btrmesh restore 'photos/a b'") {
-		t.Errorf("error: %+v", err)
 	}
 }
 
@@ -138,7 +130,7 @@ func TestRestore_UsesUnfinishedSnapshotOnlyByName(t *testing.T) {
 	if err == nil || !strings.Contains(problem.AsError(err).Text(), "--at 20261202T120000Z") {
 		t.Errorf("a file that only the unfinished snapshot has: %v", err)
 	}
-	err = f.restore(t.Context(), fileapi.RestoreFile{Path: "photos", Missing: true})
+	err = f.restore(t.Context(), fileapi.RestoreFile{Path: "photos"})
 	if got := f.shell(f.share, "ls; cat file"); err != nil || got != "file whole" {
 		t.Errorf("the missing files are %q, %v", got, err)
 	}

@@ -106,7 +106,7 @@ func (l *scopeLab) wantNoContentLost() {
 		}
 	}
 	before := l.fatesIn(0)
-	l.mustRestore(fileapi.RestoreFile{Path: "photos", Missing: true, SkipMoved: true})
+	l.mustRestore(fileapi.RestoreFile{Path: "photos", SkipMoved: true})
 	present := l.shell(l.share, sums)
 	for name, sum := range wanted {
 		if !strings.Contains(present, sum) {
@@ -126,7 +126,7 @@ func TestRestore_SinceNamesMovedFilesAndRestoresThem(t *testing.T) {
 	l.shell(l.share, movedFiles)
 	l.replicate(l.source)
 	l.shell(l.share, "mv inbox/y kept; rm inbox/x")
-	result := l.mustRestore(fileapi.RestoreFile{Path: "photos/inbox", Missing: true, Since: "latest"})
+	result := l.mustRestore(fileapi.RestoreFile{Path: "photos/inbox", Since: "latest"})
 	want := []fileapi.MovedPath{{Path: "y", MovedTo: l.share + "/kept/y"}}
 	if !slices.Equal(result.Moved, want) || result.SkippedMoved || !slices.Equal(result.Missing, []string{"x", "y"}) {
 		t.Errorf("result: %+v", result)

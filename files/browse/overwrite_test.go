@@ -28,7 +28,7 @@ func TestRestore_OverwriteSparesAFileThatWasSavedMeanwhile(t *testing.T) {
 			f.shell(f.share, `now=$(date +%s.%N); until echo newest >d/b; [ "$(find d/b -newerct "@$now")" ]; do :; done`)
 			return nil
 		}}}
-		err := f.restore(t.Context(), fileapi.RestoreFile{Path: name, At: "latest", Overwrite: true, Undoable: true})
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: name, At: "latest", Overwrite: true})
 		got := f.shell(f.share, listFiles)
 		if err == nil || !strings.Contains(err.Error(), "has changed") || got != "./d/a=new ./d/b=newest" {
 			t.Errorf("the restore of %s ended with %v and left %s", name, err, got)
@@ -44,7 +44,7 @@ func TestRestore_OverwriteSparesAFileThatIsOpenForWriting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	request := fileapi.RestoreFile{Path: "photos", At: "latest", Overwrite: true, Undoable: true}
+	request := fileapi.RestoreFile{Path: "photos", At: "latest", Overwrite: true}
 	err = f.restore(t.Context(), request)
 	if got := f.shell(f.share, listFiles); err == nil || !strings.Contains(err.Error(), "open for writing") || got != "./a=new ./b=new" {
 		t.Errorf("the restore ended with %v and left %s", err, got)

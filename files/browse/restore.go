@@ -40,7 +40,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	if err != nil {
 		return err
 	}
-	if req.SkipMoved && (req.Overwrite || !req.Missing) {
+	if req.SkipMoved && req.Overwrite {
 		return problem.Usage("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
 	}
 	t, err := h.selectTree(ctx, req.At, accept)
@@ -89,7 +89,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	}
 	dest.Subvolume = b.Subvolumes && h.path == "."
 	h.noteGaps(ctx)
-	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}, undoable: req.Undoable}
+	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}, force: req.Force}
 	r.room = space
 	r.left = map[string]bool{}
 	r.status = fileapi.FileRestore{
@@ -152,7 +152,7 @@ func (r *restoring) shortfall(tense string) error {
 		}
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored, but not every place could be searched for its files.",
 			r.dest.name, tense).
-			Hint(missingCommand(r.history, r.dest, fileapi.RestoreFile{To: to}).Remark("once every place is available again"))
+			Hint(hint.Restore.For(r.history.subject()).With("--to", to).Remark("once every place is available again"))
 	case r.history.isIncomplete() && r.status.MissingOnly:
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s in %s %s restored, but not every place could be searched.",
 			quantity.Count(r.status.MissingPaths, "missing path"), r.dest.name, pluralTense(tense, r.status.MissingPaths)).
@@ -180,12 +180,12 @@ func pluralTense(tense string, count int64) string {
 // restoring is a restore in progress.
 type restoring struct {
 	tree
-	browser  *Browser
-	accept   tolerance
-	dest     destination
-	undoable bool      // see fileapi.RestoreFile
-	savedAt  time.Time // see filetree.Writer
-	room     room
+	browser *Browser
+	accept  tolerance
+	dest    destination
+	force   bool      // see fileapi.RestoreFile
+	savedAt time.Time // see filetree.Writer
+	room    room
 
 	kept        *filetree.Kept // of the destination
 	interrupted bool           // the restore failed, and repeating it may succeed

@@ -78,20 +78,20 @@ func (f *fixture) wantRestored(name, at string) {
 //test:full
 func TestRestore_ContinuesAfterInterruption(t *testing.T) {
 	for name, c := range map[string]struct {
-		path, live            string
-		breakAt, wantFetched  int64
-		cancel, missing, over bool
+		path, live           string
+		breakAt, wantFetched int64
+		cancel, over         bool
 	}{
 		"a file":        {path: "d/a", breakAt: 3 * mib, wantFetched: mib},
 		"Ctrl-C":        {path: "d/a", breakAt: 3 * mib, wantFetched: mib, cancel: true},
 		"a directory":   {path: "d", breakAt: 6 * mib, wantFetched: 2*mib + 6},
 		"over live":     {path: "d", live: "mkdir d; echo live >d/a", over: true, breakAt: 6 * mib, wantFetched: 2*mib + 6},
-		"missing files": {path: "d", live: "mkdir d; ln -s a d/z", missing: true, breakAt: 6 * mib, wantFetched: 2*mib + 6},
+		"missing files": {path: "d", live: "mkdir d; ln -s a d/z", breakAt: 6 * mib, wantFetched: 2*mib + 6},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, largeFiles)
 			f.shell(f.share, c.live)
-			req := fileapi.RestoreFile{Path: "photos/" + c.path, Overwrite: c.over, Missing: c.missing}
+			req := fileapi.RestoreFile{Path: "photos/" + c.path, Overwrite: c.over, Force: c.over}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			broken := &link{breakAt: c.breakAt}

@@ -59,7 +59,6 @@ func (l *scopeLab) replicate(keptBy ...*Local) {
 // missingIn returns the count and the first paths of a restore of the missing files.
 func (l *scopeLab) missingIn(req fileapi.RestoreFile) (lines []string) {
 	l.t.Helper()
-	req.Missing = true
 	l.must(l.Restore(l.t.Context(), req, func(status fileapi.FileRestore) error {
 		lines = slices.Concat([]string{fmt.Sprint(status.MissingPaths)}, status.Missing, status.Warnings)
 		return nil

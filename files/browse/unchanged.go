@@ -64,7 +64,7 @@ func (b *Browser) sameAsLive(dest string, previous *snapshot) *problem.Error {
 
 // checkDiffers looks at a request for the newest version of a path in its original place. It reports whether
 // the live share already has that version, and has never had another. If there is an earlier one, the user probably
-// wants it, so a request with Missing fails. Any other proceeds, so that a script can repeat it.
+// wants it, so the request fails unless it is forced.
 func (t tree) checkDiffers(ctx context.Context, dest destination, req fileapi.RestoreFile) (unchanged bool, err error) {
 	h := t.history
 	if req.At != "" || !dest.Exists || !h.isOriginalPlace(dest) {
@@ -72,12 +72,12 @@ func (t tree) checkDiffers(ctx context.Context, dest destination, req fileapi.Re
 	}
 	var previous *snapshot
 	switch {
-	case dest.IsDir && req.Overwrite && req.Missing:
+	case dest.IsDir && req.Overwrite && !req.Force:
 		unchanged, previous, err = t.compareDir(ctx)
-	case !dest.IsDir && (req.Overwrite || req.Missing) && t.equalsLive(ctx):
+	case !dest.IsDir && t.equalsLive(ctx):
 		unchanged, previous = true, t.previousVersion(ctx)
 	}
-	if previous != nil && req.Missing {
+	if previous != nil && !req.Force {
 		return false, h.browser.sameAsLive(dest.name, previous)
 	}
 	return unchanged && previous == nil, err

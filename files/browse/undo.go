@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -18,8 +19,8 @@ import (
 // ErrNotSaved is the answer of Browser.Save for a path that no task takes snapshots of.
 var ErrNotSaved = errors.New("btrmesh takes no snapshots there")
 
-// saveDestination keeps the state that the restore is about to change. If that is impossible, it warns or, if the
-// request insists and files would be overwritten, fails.
+// saveDestination keeps the state that the restore is about to change. If that is impossible, it fails
+// rather than overwrite files, unless it is forced.
 func (r *restoring) saveDestination(ctx context.Context) error {
 	save := r.browser.Save
 	if r.status.MissingOnly {
@@ -36,12 +37,12 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 		return ctx.Err()
 	}
 	reason := strings.TrimSuffix(err.Error(), ".")
-	if !r.undoable || r.status.MissingOnly {
+	if r.force || r.status.MissingOnly {
 		r.warn("this cannot be undone, because the previous state was not saved: " + reason)
 		return nil
 	}
 	return problem.Errorf(problem.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
-		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
+		Fact("restore it to a new place, or overwrite it for good").Hint(hint.Again("--force", ""))
 }
 
 // checkSaved proves that a snapshot will have the destination, and each directory that a part overwrites.
@@ -66,9 +67,9 @@ func (r *restoring) checkSaved() error {
 	return nil
 }
 
-// saveBeforeOverwrite keeps the state of the destination. An undoable restore then replaces no file with later writes.
+// saveBeforeOverwrite keeps the state of the destination. Unless it is forced, the restore then replaces no file with later writes.
 func (r *restoring) saveBeforeOverwrite(ctx context.Context) error {
-	if !r.undoable {
+	if r.force {
 		return r.saveDestination(ctx)
 	}
 	if err := r.dest.CheckClosed(); err != nil { // before a large image is fetched
@@ -84,9 +85,6 @@ func (r *restoring) saveBeforeOverwrite(ctx context.Context) error {
 
 // saveBeforeRefill keeps the state to which a rollback can return after missing entries have been added.
 func (r *restoring) saveBeforeRefill(ctx context.Context) error {
-	if !r.undoable {
-		return nil
-	}
 	if err := r.saveDestination(ctx); err != nil || r.status.SavedSnapshot == "" {
 		return err
 	}

@@ -85,6 +85,9 @@ type Tolerance struct {
 }
 
 // RestoreFile requests the restore of a file or directory. Closing the connection cancels it.
+//
+// Without Overwrite, a directory that exists gets only its missing entries. Without At, each of them comes from the newest
+// snapshot that has it and that no rollback has rejected.
 type RestoreFile struct {
 	DryRun bool   `json:"dry_run,omitempty"`
 	Path   string `json:"path"`
@@ -94,16 +97,13 @@ type RestoreFile struct {
 	// original place.
 	To        string `json:"to,omitempty"`
 	Overwrite bool   `json:"overwrite,omitempty"`
-	// Missing restores only the missing entries if the destination is a directory that exists. Without At, each comes
-	// from the newest snapshot that has it and that no rollback has rejected. Overwrite takes precedence.
-	Missing bool `json:"missing,omitempty"`
-	// Since limits Missing to the entries that may have been deleted after a time or snapshot. It excludes At and Overwrite.
+	// Force overrides the refusals that protect the destination: it is open, it cannot be saved in a snapshot first, it equals the
+	// newest version, or it is a journal that does not fit its database.
+	Force bool `json:"force,omitempty"`
+	// Since selects the missing entries that may have been deleted after a time or snapshot. It excludes At and Overwrite.
 	Since string `json:"since,omitempty"`
-	// SkipMoved makes Missing leave out the entries that have only moved within the live share. It excludes Overwrite.
+	// SkipMoved leaves out the missing entries that have only moved within the live share. It excludes Overwrite.
 	SkipMoved bool `json:"skip_moved,omitempty"`
-	// Undoable refuses to overwrite anything that cannot be saved in a snapshot first. Otherwise that is a warning.
-	// It also saves the state before missing entries are restored, where that is possible.
-	Undoable bool `json:"undoable,omitempty"`
 	Tolerance
 	Bandwidth
 }

@@ -2,9 +2,7 @@ package fail
 
 import (
 	"fmt"
-	"slices"
 
-	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 )
 
@@ -21,13 +19,6 @@ func FileNotInSnapshot(path, snapshot string) *problem.Error {
 // FileExists reports that a restore would overwrite path.
 func FileExists(path string) *problem.Error {
 	return problem.Fail(problem.CodeFileExists, "path", path, "beside", path+".restored")
-}
-
-// FolderExists is like FileExists for a directory. restoreMissing is the command that restores only its missing files.
-func FolderExists(path string, restoreMissing hint.Hint) *problem.Error {
-	e := FileExists(path)
-	e.Hints = slices.Insert(e.Hints, 0, restoreMissing.Remark("only the missing files"))
-	return e
 }
 
 // NoReadableCopy reports why each copy of a path could not be read.

@@ -7,11 +7,6 @@ import (
 	"btrmesh/internal/problem"
 )
 
-// NotPromoted reports that a command needs a promoted replica.
-func NotPromoted(replica string) *problem.Error {
-	return problem.Fail(problem.CodeNotPromoted, "replica", replica)
-}
-
 // SnapshotModified reports that the newest snapshot changed after it was received.
 func SnapshotModified(replica, snapshot, reason string, fix hint.Hint) *problem.Error {
 	return problem.Fail(problem.CodeReplicaDamaged,
@@ -30,9 +25,8 @@ func ReplicaRelayed(replica, target, task string) *problem.Error {
 }
 
 // ReplicaIsParent reports that a promoted share needs a replica for an incremental failback.
-func ReplicaIsParent(replica, share, source string, every uint32) *problem.Error {
-	return problem.Fail(problem.CodeReplicaNeeded,
-		"replica", replica, "promoted", share, "home", source, "every", every)
+func ReplicaIsParent(replica, share, source string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaNeeded, "replica", replica, "promoted", share, "home", source)
 }
 
 // SourceUnreachable reports that a source cannot confirm that it has stopped writing a replica.
@@ -51,6 +45,6 @@ func ReplicaNotFound(replica, near string) *problem.Error {
 }
 
 // AlreadyPromoted reports a second promotion of a replica.
-func AlreadyPromoted(replica string, since time.Time, share string, every uint32) *problem.Error {
-	return problem.Fail(problem.CodeReplicaPromoted, "replica", replica, "since", since, "share", share, "every", every)
+func AlreadyPromoted(replica string, since time.Time, share string) *problem.Error {
+	return problem.Fail(problem.CodeReplicaPromoted, "replica", replica, "since", since, "share", share)
 }

@@ -56,8 +56,8 @@ func RunPaused(task string, run uint64, until string) *problem.Error {
 }
 
 // ShareHandedOver reports that a share is read-only because of a handover.
-func ShareHandedOver(share, target string, since time.Time, task string) *problem.Error {
-	return problem.Fail(problem.CodeShareHandedOver, "share", share, "target", target, "since", since, "task", task)
+func ShareHandedOver(share, target string, since time.Time) *problem.Error {
+	return problem.Fail(problem.CodeShareHandedOver, "share", share, "target", target, "since", since)
 }
 
 // SnapshotNotFound reports an unknown snapshot or, if snapshot is empty, that the task has none.

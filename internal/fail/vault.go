@@ -37,7 +37,7 @@ func RemountHints(mountPoint string) hint.List {
 // NeedsBtrfs reports that the copy in a vault cannot be used in the requested way.
 func NeedsBtrfs(vault string) *problem.Error {
 	return problem.Usage("this needs a copy in a btrfs pool, but the copy is in vault %s.", vault).
-		Fact("file restore, replica restore, rollback and recover can read from a vault")
+		Fact("restore, rollback and recover can read from a vault")
 }
 
 // GuestNotFound reports that no guest has a name.

@@ -11,7 +11,7 @@ var (
 		says("{path} is a directory, not a btrfs subvolume, so it cannot be snapshotted.", hint.ShareConvert.For("{path}")),
 		says("{part} is no longer a subvolume; the files now at its path belong to {outer}.",
 			hint.TaskArchive.For("{address}").Intro("to accept that and keep its snapshots"),
-			hint.TaskRestore.For("{task}").With("--as", "{beside}").Intro("if files are missing")))
+			hint.Restore.For("{task}").With("--as", "{beside}").Intro("if files are missing")))
 
 	CodeNotConvertible = declare("not_convertible", ExitConflict, "a folder has something that a subvolume cannot take over")
 
@@ -63,7 +63,7 @@ var (
 	CodeReplicaModified = declare("replica_modified", ExitConflict, "the replica was made writable outside btrmesh",
 		says("{replica} on {target} was made writable by hand; it was left untouched.\n"+
 			"a full transfer creates a new copy next to it",
-			hint.ReplicaRestore.For("{replica}").With("--as", "{flat_share}-kept").On("{target}"),
+			hint.Restore.For("{replica}").With("--as", "{flat_share}-kept").On("{target}"),
 			hint.TaskRun.For("{task}").Switch("--full").On("{source}")))
 
 	CodeReplicaPromoted = declare("replica_promoted", ExitConflict, "the replica was promoted to a share",
@@ -73,17 +73,17 @@ var (
 			step.FailBack("{target}", "{share}").On("{source}"),
 			step.UndoFailover("{source}", "{share}").On("{target}").Intro("or, if it was only a test,")),
 		says("{replica} was promoted on {target} on {since}; runs from {source} are refused.\n"+
-			"reverse the replication to keep the changes made on {target}\n"+
+			"complete the failover to keep the changes made on {target}\n"+
 			"to discard those changes and resume this task instead, delete the promoted share on {target}",
-			hint.ReplicaReverse.For("{replica}").With("--every", "{every}").On("{target}")),
+			step.FailOver("", "{replica}").On("{target}")),
 		says("{replica} was already promoted to share {share} on {since}.",
-			hint.ReplicaReverse.For("{replica}").With("--every", "{every}")))
+			step.FailOver("", "{replica}")))
 
 	CodeReplicaNeeded = declare("replica_needed", ExitConflict, "the replica is still in use and cannot be deleted",
 		says("{replica} is kept up to date by {task} on {source}.", hint.TaskDisable.For("{task}").On("{source}")),
 		says("{replica} is forwarded to {onward} by {task}.", hint.TaskDisable.For("{task}")),
 		says("{replica} was promoted; without it, sending {promoted} back to {home} requires a full transfer.",
-			hint.ReplicaReverse.For("{replica}").With("--every", "{every}")),
+			step.FailOver("", "{replica}")),
 		says("{silent} is unreachable and may still replicate to {replica}.",
 			hint.ApplianceRemove.For("{silent}").Switch("--lost").AsLastResort()))
 
@@ -91,13 +91,10 @@ var (
 		says("{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n{fault}"),
 		says("the newest snapshot of {replica}, {snapshot}, has changed since it was received: {why}."))
 
-	CodeNotPromoted = declare("not_promoted", ExitConflict, "the replica must be promoted first",
-		says("{replica} was not promoted, so there is nothing to send back.", hint.ReplicaPromote.For("{replica}")))
-
 	CodeShareHandedOver = declare("share_handed_over", ExitConflict, "the share is read-only after a handover",
 		says("{share} was handed over to {target} on {since} and is read-only here.",
-			hint.TaskTakeback.For("{task}"),
-			hint.ReplicaReverse.For("{share}@{target}").With("--every", "5m").Intro("if it came back and was promoted here")))
+			step.UndoHandover("{share}"),
+			step.FailBack("{target}", "{share}").Intro("if it was taken over there and has been handed back")))
 
 	CodeNotHandedOver = declare("not_handed_over", ExitConflict, "there is no handover to undo",
 		says("the share of {task} was not handed over.", hint.TaskShow.For("{task}")))
@@ -105,7 +102,7 @@ var (
 	CodeShareInUse = declare("share_in_use", ExitConflict, "files that are open for writing block a handover",
 		says("files of {share} are open for writing by {by}, so it cannot be handed over yet.\n"+
 			"stop these programs and the handover continues automatically",
-			hint.TaskTakeback.For("{task}")))
+			step.UndoHandover("{share}")))
 
 	CodeHookFailed = declare("hook_failed", ExitFailure, "a hook failed, so no snapshot was taken",
 		says("{hook} failed: {why}. No snapshot was taken.\noutput: {said}"))

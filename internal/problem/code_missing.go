@@ -9,7 +9,7 @@ var (
 	CodeShareNotFound = declare("share_not_found", ExitNotFound, "the share does not exist",
 		says("no share \"{share}\" on {appliance}. Did you mean {near}?\n{unread}", hint.ShareList),
 		says("no share \"{share}\" on {appliance}.\n{unread}",
-			hint.TaskRestore.For("{restorable}").With("--as", "{share}"),
+			hint.Restore.For("{restorable}").With("--as", "{share}"),
 			hint.ShareList,
 			hint.TaskDisable.For("{restorable}").Switch("--release").On("purpose").Intro("if it was deleted")),
 		says("the share {namesake} is gone; a different subvolume now has its name.", hint.ShareList),

@@ -49,7 +49,7 @@ var (
 
 	CodeNoCommonSnapshot = declare("no_common_snapshot", ExitTransfer, "an incremental transfer is impossible",
 		says("{replaced} is a new subvolume, unrelated to the share that {task} replicated. The replica was not changed.",
-			hint.TaskRestore.For("{task}").With("--as", "{replaced}-restored"),
+			hint.Restore.For("{task}").With("--as", "{replaced}-restored"),
 			hint.Shell("sudo mv -T %s %s && sudo mv -T %s %s", "{path}", "{path}-new", "{path}-restored", "{path}").Intro("then put the restored share in place"),
 			hint.TaskRun.For("{task}").Switch("--full").Intro("or replicate the new share instead")),
 		says("{task} has no snapshot in common with {target} any more; a full send of ~{need} is needed.",
@@ -58,7 +58,7 @@ var (
 	CodeRunFailed = declare("run_failed", ExitTransfer, "the run failed for another reason",
 		says("the file {unreadable} in {share} cannot be read (input/output error); restore or delete it.",
 			hint.FileVersions.For("{path}"),
-			hint.FileRestore.For("{path}").With("--at", "{snapshot}").Switch("--overwrite")),
+			hint.Restore.For("{path}").With("--at", "{snapshot}").Switch("--overwrite").Switch("--force")),
 		says("a file in {unreadable_in} cannot be read (input/output error); restore or delete it.",
 			hint.TaskShow.AsRoot().For("{task}").Remark("names the file")),
 		says("{task} run {run} failed: {why}.", hint.TaskHistory.For("{task}")))

@@ -7,7 +7,7 @@ import (
 
 func TestFail_KeepsANestedReplicaAtTheTopOfThePool(t *testing.T) {
 	e := Fail(CodeReplicaModified, "replica", "photos/raw@nas-a", "target", "nas-b", "share", "photos/raw")
-	if want := "replica restore photos/raw@nas-a --as photos-raw-kept"; !strings.Contains(e.Text(), want) {
+	if want := "restore photos/raw@nas-a --as photos-raw-kept"; !strings.Contains(e.Text(), want) {
 		t.Errorf("the error lacks %q:\n%s", want, e.Text())
 	}
 }

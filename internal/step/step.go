@@ -90,3 +90,6 @@ func ReplaceAny() hint.Hint { return hint.ApplianceReplace.ForBlank("OLD").ForBl
 func ReplaceAnyBy(successor string) hint.Hint {
 	return hint.ApplianceReplace.ForBlank("OLD").For(successor)
 }
+
+// UndoHandover makes shares writable again that no other appliance has taken over.
+func UndoHandover(shares ...string) hint.Hint { return hint.Handover.For(shares...).Switch("--undo") }

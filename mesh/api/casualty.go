@@ -53,7 +53,7 @@ func (a *API) ownDecisionHint(s snapshots.Subject) string {
 		isOfSubject := len(s.Tasks) > 0 && t.Name == s.Tasks[0].Name
 		if isOfSubject && len(t.Alarms) == 1 && t.Alarms[0].NeedsOwnDecision() {
 			return t.ShareName + " has not been rolled back, so its warning stays. If you made those changes, run: " +
-				hint.SnapshotAcknowledge.For(t.PoolName+":"+t.ShareName, t.Alarms[0].Snapshot).String()
+				hint.Acknowledge.For(t.PoolName+":"+t.ShareName).With("--snapshot", t.Alarms[0].Snapshot).String()
 		}
 	}
 	return ""

@@ -88,20 +88,6 @@ func (a *API) withMounts(ctx context.Context, o control.Operation, shares ...str
 	return o
 }
 
-// restoredWithMounts is like withMounts for a share that was made from a replica.
-func (a *API) restoredWithMounts(ctx context.Context, r control.RestoredShare) control.RestoredShare {
-	if r.Plan != nil {
-		return r
-	}
-	warnings, hints := a.checkMounts(ctx, r.Pool+":"+r.Share)
-	if r.Warning != "" {
-		warnings = slices.Insert(warnings, 0, r.Warning)
-	}
-	r.Warning = strings.Join(warnings, "; ")
-	r.Next = hints
-	return r
-}
-
 // wrongMountsOf is like checkMounts for a restored path that is a whole share, and joins both results.
 func (a *API) wrongMountsOf(ctx context.Context, restored string) []string {
 	for _, pool := range a.Engine.Pools.List() {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/files/browse"
@@ -22,7 +21,6 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/lifecycle"
-	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -132,23 +130,6 @@ func (a *API) explainForeignShare(ctx context.Context, name string, notFound err
 	return notFound
 }
 
-// sourcesOf returns the other appliances that have a local replica of one of the shares, or of any if none is named.
-func (a *API) sourcesOf(ctx context.Context, shares []string) ([]state.Peer, error) {
-	replicas, err := a.listReplicas(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var sources []state.Peer
-	for _, r := range replicas {
-		isNamed := len(shares) == 0 || slices.ContainsFunc(shares, a.svc.Holders.Describe(r).IsOfShareCalled)
-		isListed := slices.ContainsFunc(sources, func(p state.Peer) bool { return p.ID == r.ID.Source })
-		if isNamed && !isListed && r.ID.Source != a.Me && !r.ID.Source.IsZero() {
-			sources = append(sources, state.Peer{ID: r.ID.Source, Name: r.From})
-		}
-	}
-	return sources, nil
-}
-
 func checkSelection(shares []string, all bool) error {
 	switch {
 	case all == (len(shares) > 0):
@@ -159,120 +140,12 @@ func checkSelection(shares []string, all bool) error {
 	return nil
 }
 
-// Failover makes the replicas of another appliance's shares live, and starts protecting them.
-func (a *API) Failover(ctx context.Context, req control.TakeOver, send func(control.ShareOperation) error) error {
-	return a.takeOver(ctx, control.KindFailover, req, send)
-}
-
-// Failback takes shares back from the appliance that has stood in, with their original tasks.
-func (a *API) Failback(ctx context.Context, req control.TakeOver, send func(control.ShareOperation) error) error {
-	return a.takeOver(ctx, control.KindFailback, req, send)
-}
-
-// UndoFailover ends a failover without a failback. The shares stay here, read-only, and their home resumes its replication.
-func (a *API) UndoFailover(ctx context.Context, req control.TakeOver, send func(control.ShareOperation) error) error {
-	return a.takeOver(ctx, control.KindUndo, req, send)
-}
-
-func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, send func(control.ShareOperation) error) error {
-	if err := checkSelection(req.Shares, req.All); err != nil {
-		return err
-	}
-	shares := make([]string, len(req.Shares))
-	for i, name := range req.Shares {
-		shares[i] = strings.TrimSuffix(name, "/")
-	}
-	source, err := a.findSource(ctx, req.From, shares)
-	if err != nil {
-		return err
-	}
-	if kind == control.KindUndo {
-		undo := a.svc.Failover.UndoFailover(source, shares)
-		return a.doShareWork(ctx, undo, kind, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) { o.Peer = source.Name })
-	}
-	work := a.svc.Failover.Takeover(failover.TakeoverRequest{
-		Source: source, Shares: shares, Back: kind == control.KindFailback, Accept: toleranceOf(req.Tolerance),
-	})
-	again := step.FailOver(source.Name, shares...)
-	if kind == control.KindFailback {
-		again = step.FailBack(source.Name, shares...)
-	}
-	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
-		o.Peer = source.Name
-		o.PeerOffline = slices.ContainsFunc(result.Notices, func(n restore.Notice) bool { return n.Kind == restore.SourceOffline })
-		if o.Error != nil {
-			o.Error = suggestTolerance(o.Error, again, req.Tolerance)
-			return
-		}
-		isUnprotected := func(c control.ShareChange) bool { return len(c.Targets) == 0 }
-		if kind == control.KindFailover && slices.ContainsFunc(o.Shares, isUnprotected) {
-			o.Next = append(o.Next, hint.Protect.For(shareNames(o.Shares)...).Intro("once there is a place for copies"))
-		}
-	})
-}
-
-func shareNames(changes []control.ShareChange) []string {
-	names := make([]string, len(changes))
-	for i, c := range changes {
-		names[i] = c.Share
-	}
-	return names
-}
-
 func shareAddresses(changes []control.ShareChange) []string {
 	addresses := make([]string, len(changes))
 	for i, c := range changes {
 		addresses[i] = c.Pool + ":" + c.Share
 	}
 	return addresses
-}
-
-// findSource resolves the appliance that shares are taken from. It may have been removed from the mesh.
-func (a *API) findSource(ctx context.Context, given string, shares []string) (state.Peer, error) {
-	sources, err := a.sourcesOf(ctx, shares)
-	if err != nil {
-		return state.Peer{}, err
-	}
-	if given != "" {
-		sources = slices.DeleteFunc(sources, func(p state.Peer) bool {
-			return !strings.EqualFold(p.Name, given) && !namedByID(p.ID.String(), given)
-		})
-	}
-	switch {
-	case len(sources) == 1 && (given != "" || len(shares) > 0):
-		return sources[0], nil
-	case given != "":
-		return a.otherPeer(given)
-	}
-	e := problem.Usage("name the appliance that has the shares now with --from.")
-	for _, source := range sources {
-		e = e.Fact("%s has replicas here", source.Name)
-	}
-	return state.Peer{}, e
-}
-
-// HandOverShares makes shares read-only and sends their last changes. It precedes a planned failover or a failback.
-func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, send func(control.ShareOperation) error) error {
-	if err := checkSelection(req.Shares, req.All); err != nil {
-		return err
-	}
-	if req.To == "" {
-		return problem.Usage("name the appliance that takes over with --to.")
-	}
-	target, err := a.otherPeer(req.To)
-	if err != nil {
-		return err
-	}
-	shares, err := a.findTargets(ctx, sharetree.Of(a.svc.Inventory.Current()).Qualify(a.Me, req.Shares))
-	if err != nil {
-		return err
-	}
-	asked := failover.HandoverRequest{Target: target, Shares: shares}
-	work, kind := a.svc.Failover.Handover(asked), control.KindHandover
-	if req.ForGood {
-		work, kind = a.svc.Failover.Leave(asked), control.KindLeave
-	}
-	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) { o.Peer = target.Name })
 }
 
 // WithQuickPreview returns a context in which the dry run of a rollback or failback does not visit every file. It sees only
@@ -365,7 +238,7 @@ func describeShareOperation(status operation.Status, result revert.Changes) cont
 	}
 	for _, c := range result.Shares {
 		change := control.ShareChange{
-			Share: c.Share, Folder: c.Folder, Pool: c.Pool, Path: c.Path, Nested: int64(c.Nested), Unchanged: c.Unchanged,
+			Share: c.Share, Replica: c.Replica, Folder: c.Folder, Pool: c.Pool, Path: c.Path, Nested: int64(c.Nested), Unchanged: c.Unchanged,
 			Snapshot: c.Snapshot, TakenAt: c.Taken, FetchedFrom: c.From,
 			InPlace: c.InPlace, Saved: c.Saved, SavedUntil: c.SavedUntil, Targets: c.Targets,
 		}

@@ -27,7 +27,7 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 			"it gets the files of a folder that was in its place, and otherwise stays as it is", true
 	case restore.PartUnrelated:
 		return fmt.Sprintf("%s stays as it is. To get the files that %s saved in its place, run: ", subject, n.Appliance) +
-			hint.ReplicaRestore.For(n.Names[0]).With("--as", n.Names[1]).String(), true
+			hint.Restore.For(n.Names[0]).With("--as", n.Names[1]).String(), true
 	case restore.WritesPinned:
 		return "programs wrote to restored files meanwhile; their versions are pinned as snapshot " + strings.Join(n.Names, ", "), true
 	case restore.WritesLeft:
@@ -79,10 +79,10 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 	case restore.PartNotMoved:
 		return subject + " has the new state, but is still called " + n.Names[0] + ": " + n.Problem, true
 	case restore.RemnantLeft:
-		restore := hint.TaskRestore.For(n.Task).With("--snapshot", n.Snapshot).With("--as", path.Base(n.Names[0])+"-restored")
+		restore := hint.Restore.For(n.Task).With("--at", n.Snapshot).With("--as", path.Base(n.Names[0])+"-restored")
 		return n.Names[0] + " was deleted here; to get its last snapshot back: " + restore.String(), true
 	case restore.HomeHandedOver:
-		return hint.TaskTakeback.For(n.Task).On(n.Appliance).Intro("it stays read-only there too until you run,").String(), true
+		return step.UndoHandover(n.Names[0]).On(n.Appliance).Intro("it stays read-only there too until you run,").String(), true
 	case restore.HomeStopped:
 		return hint.TaskEnable.For(n.Task).On(n.Appliance).Intro("to resume its replication,").String(), true
 	case restore.SourceOffline:
@@ -122,5 +122,5 @@ func describeMoveNotice(n restore.Notice) (string, bool) {
 // restoreBeside returns the command that restores the snapshot of a notice as a new share, under the name that status suggests.
 func restoreBeside(n restore.Notice) hint.Hint {
 	as := strings.ReplaceAll(n.Share, "/", "-") + "-" + n.Snapshot
-	return hint.TaskRestore.For(n.Task).With("--snapshot", n.Snapshot).With("--as", as)
+	return hint.Restore.For(n.Task).With("--at", n.Snapshot).With("--as", as)
 }

@@ -23,7 +23,8 @@ func (a *API) Operations() []control.Operation {
 		}
 	}
 	for _, status := range running {
-		if !hasTree[status.Subject] { // otherwise it is the first step of that operation
+		// The first step of a tree is part of that operation.
+		if !hasTree[status.Subject] && !verify.IsOfCopies(status.Subject) {
 			list = append(list, describeOperation(status))
 		}
 	}
@@ -59,7 +60,7 @@ func describeVerification(status operation.Status, result *verify.Result) contro
 	if status.Err == nil || result.Unmodified > 0 {
 		shown.Verified = apiview.Verification(*result)
 	}
-	shown.Warning = joinNotices(result.Restore.Notices)
+	setWarnings(&shown, result.Restore.Notices)
 	shown.Restore = describePlan(result.Restore.Plan)
 	return shown
 }

@@ -212,7 +212,7 @@ func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []cont
 	outline := sharetree.InPool(adoption.Tasks, func(t state.Task) string { return t.Share })
 	for i, t := range adoption.Tasks {
 		text := fmt.Sprintf("%s would send from it; to restore %s from %s, run: %s", t.Name, t.Share, a.Peers.NameOf(t.Target),
-			hint.TaskRestore.For(t.Name).With("--as", t.Share))
+			hint.Restore.For(t.Name).With("--as", t.Share))
 		if outline.Of(i).Parent() != nil {
 			text = fmt.Sprintf("%s would send from it; %s is restored with the share that contains it", t.Name, t.Share)
 		}

@@ -58,10 +58,7 @@ func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica,
 	if err != nil {
 		return inventory.Replica{}, err
 	}
-	matches := seq.Filter(all, func(r inventory.Replica) bool { return hasAddress(r, given) })
-	if len(matches) == 0 {
-		matches = a.replicasOfShare(all, given)
-	}
+	matches := a.replicasCalled(all, given)
 	if len(matches) == 0 {
 		first, err := problem.Find("replica", given, all, func(r inventory.Replica) string { return r.Name })
 		if err != nil {
@@ -145,15 +142,6 @@ func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error
 	share, got, err := pool.Received(ctx, r.Source, r.Share, pools.Any)
 	share.Name = r.Name
 	return tasks.Ends{Pool: pool, Share: share, Origin: got.ShareUUID, From: r.ID.Source}, err
-}
-
-// findReplicaInPool is like findReplica, but refuses a replica in a vault.
-func (a *API) findReplicaInPool(ctx context.Context, given string) (inventory.Replica, error) {
-	r, err := a.findReplica(ctx, given)
-	if err != nil {
-		return inventory.Replica{}, err
-	}
-	return r, requireBtrfs(r.Pool.Name)
 }
 
 func requireBtrfs(pool string) error {

@@ -265,9 +265,9 @@ func describeLastCopy(last restore.LastCopy) string {
 func restoreLastCopy(last restore.LastCopy) hint.Hint {
 	as := strings.ReplaceAll(last.Share, "/", "-") + "-last"
 	if last.Task != "" {
-		return hint.TaskRestore.For(last.Task).With("--as", as)
+		return hint.Restore.For(last.Task).With("--as", as)
 	}
-	return hint.ReplicaRestore.For(last.Replica).With("--as", as).On(last.Holder)
+	return hint.Restore.For(last.Replica).With("--as", as).On(last.Holder)
 }
 
 // addPolicyCommand returns the command that adds an omitted policy under its free name.

@@ -8,6 +8,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/commands/verify"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/replication/thinning"
@@ -62,6 +63,9 @@ func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (a
 	case places.Thinning:
 		forecast, err := a.svc.Target.Forecast(ctx, peer, req.Thinning)
 		return []thinning.Forecast{forecast}, err
+	case places.Verification:
+		report, err := a.svc.Verify.Answer(ctx, peer, req.Replica, req.Verify)
+		return []verify.Report{report}, err
 	case places.History:
 		return a.localHistory(req.History)
 	case places.Checks:

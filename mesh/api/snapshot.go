@@ -2,18 +2,20 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -61,7 +63,39 @@ func (a *API) Snapshots(ctx context.Context, req control.ListSnapshots) ([]contr
 	if err != nil {
 		return nil, err
 	}
-	return a.svc.View.Snapshots(noteGaps(ctx, listing)), nil
+	list := a.svc.View.Snapshots(noteGaps(ctx, listing))
+	if r := subject.Replica; r != nil && !r.Pool.IsVault() {
+		err = a.locateSnapshots(ctx, list, *r)
+	}
+	return list, err
+}
+
+// locateSnapshots gives the snapshots of a replica their directories and, if the pool has quotas, their sizes.
+func (a *API) locateSnapshots(ctx context.Context, list []control.Snapshot, r inventory.Replica) error {
+	pool, leave, err := a.Engine.Pools.Look(ctx, r.Pool)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	sizes, err := pool.Referenced()
+	if err != nil {
+		return fmt.Errorf("read the quota groups of pool %s: %w", r.Pool.Name, err)
+	}
+	byName := map[string]receive.Received{}
+	for _, s := range r.Snapshots {
+		byName[s.Dir] = s
+	}
+	for _, shown := range list {
+		s, isListed := byName[shown.Name]
+		if !isListed { // it has just arrived
+			continue
+		}
+		shown.Copies[0].Path = r.DataPath(s)
+		if bytes, isKnown := sizes[s.ID]; isKnown {
+			shown.Copies[0].ReferencedBytes = &bytes
+		}
+	}
+	return nil
 }
 
 // CreateSnapshot takes a snapshot of a share now.
@@ -116,27 +150,6 @@ func (a *API) UnpinSnapshot(ctx context.Context, req control.UnpinSnapshot) (con
 	}
 	shown := a.svc.View.UnpinChange(subject.Name, change)
 	shown.Plan = req.Would("unpin snapshot %s of %s", change.Snapshots[0], subject.Name)
-	return shown, nil
-}
-
-// AcknowledgeSnapshot ends the alarm of a local snapshot.
-func (a *API) AcknowledgeSnapshot(ctx context.Context, req control.AcknowledgeSnapshot) (control.SnapshotChange, error) {
-	subject, err := a.findSubject(ctx, req.Share)
-	if err != nil {
-		return control.SnapshotChange{}, err
-	}
-	return a.acknowledge(ctx, subject, req.Snapshot, req.Dry)
-}
-
-func (a *API) acknowledge(
-	ctx context.Context, subject snapshots.Subject, snapshot string, dry control.Dry,
-) (control.SnapshotChange, error) {
-	change, err := a.svc.Snapshots.Acknowledge(ctx, subject, snapshot, dry.DryRun)
-	if err != nil {
-		return control.SnapshotChange{}, err
-	}
-	shown := a.svc.View.SnapshotChange(subject.Name, change)
-	shown.Plan = dry.Would("acknowledge %s of %s", quantity.Count(int64(len(change.Snapshots)), "alarm"), subject.Name)
 	return shown, nil
 }
 

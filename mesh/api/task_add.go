@@ -15,7 +15,6 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/pools"
-	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -40,7 +39,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	change, _, err := a.addTask(ctx, req, ends, false)
+	change, err := a.addTask(ctx, req, ends)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -68,15 +67,12 @@ func (a *API) resolveEnds(ctx context.Context, share, to, pool string, localOnly
 }
 
 // addTask adds a task between resolved ends. With mustPreview, it fails unless it can return the first run.
-func (a *API) addTask(
-	ctx context.Context, req control.AddTask, ends tasks.Ends, mustPreview bool,
-) (control.TaskChange, runs.Preview, error) {
+func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends) (control.TaskChange, error) {
 	added, err := a.svc.Tasks.Add(ctx, tasks.Request{
 		Name: req.Name, Pool: req.Pool, Settings: req.TaskSettings, NoVerify: req.NoVerify, LocalOnly: req.LocalOnly,
-		MustPreview: mustPreview,
 	}, ends, req.DryRun)
 	if err != nil {
-		return control.TaskChange{}, runs.Preview{}, err
+		return control.TaskChange{}, err
 	}
 	caveats := unmetByTask(added.Task, req.TaskSettings)
 	if added.Shortens != "" {
@@ -85,7 +81,7 @@ func (a *API) addTask(
 	}
 	if req.DryRun {
 		would := a.previewTask(added, ends)
-		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), added.First, nil
+		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), nil
 	}
 	change := control.TaskChange{
 		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings, Resumed: added.Resumed,
@@ -102,7 +98,7 @@ func (a *API) addTask(
 		change.Warnings = append(change.Warnings,
 			fmt.Sprintf("%s is being drained, so this task will be replaced and archived. To keep it: %s", ends.Target.Name, keep))
 	}
-	return a.withIgnored(ctx, change, added.Task), added.First, nil
+	return a.withIgnored(ctx, change, added.Task), nil
 }
 
 // foreignBase names another tool's snapshot that serves as the first parent, if any.

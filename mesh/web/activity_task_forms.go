@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -49,10 +48,6 @@ func (s *Server) runFull(r *http.Request) (*form.Form, error) {
 
 func (s *Server) cancelTask(r *http.Request) (*form.Form, error) {
 	return form.OneButton("Cancel the run", s.API.CancelTask, control.CancelTask{Task: param(r, "task")}), nil
-}
-
-func (s *Server) takeBack(r *http.Request) (*form.Form, error) {
-	return form.OneButton("Take back", s.API.TakeBack, control.TaskRequest{Task: param(r, "task")}), nil
 }
 
 func (s *Server) editTask(_ context.Context, t control.Task) (*form.Form, error) {
@@ -159,69 +154,4 @@ func (s *Server) releaseTask(_ context.Context, t control.Task) (*form.Form, err
 		f.Intro = []string{"This task makes no copy, so its restore points are lost."}
 	}
 	return f, nil
-}
-
-func (s *Server) restoreTask(ctx context.Context, t control.Task) (*form.Form, error) {
-	snapshots, err := s.API.Snapshots(ctx, control.ListSnapshots{Share: t.Name})
-	if err != nil {
-		return nil, err
-	}
-	req := control.RestoreTask{Task: t.Name}
-	restore := func(ctx context.Context, j *job) (form.Outcome, error) {
-		err := s.API.RestoreTask(ctx, req, j.follow)
-		if err != nil && cancelledByUser(ctx) {
-			_, cancelErr := s.API.CancelTask(context.WithoutCancel(ctx), control.CancelTask{Task: t.Name})
-			err = cmp.Or(cancelErr, err)
-		}
-		return form.Done("Restored %s as %s in pool %s.", t.Share, req.As, t.Pool), err
-	}
-	return &form.Form{
-		Title: "Restore " + t.Share, Button: "Restore",
-		Intro: []string{"This creates a new share in pool " + t.Pool + ". The live share is not changed."},
-		Fields: withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit,
-			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(t.Share), &req.As)),
-		PlanRestore: func(ctx context.Context) (*form.RestorePreview, error) {
-			trial := req
-			trial.Dry = dryRun
-			var would job
-			err := s.API.RestoreTask(ctx, trial, would.follow)
-			return s.locale().previewOf(would.Operation().Restore, would.Operation().Warning), err
-		},
-		Submit: func(ctx context.Context) (form.Outcome, error) {
-			return s.jobs.run(ctx, "Restoring "+t.Share+" as "+req.As, restore)
-		},
-	}, nil
-}
-
-func (s *Server) handOver(ctx context.Context, t control.Task) (*form.Form, error) {
-	would, err := s.API.HandOver(ctx, control.TaskRequest{Task: t.Name, Dry: dryRun})
-	if err != nil {
-		return nil, err
-	}
-	intro := []string{"The share becomes read-only here, its final changes are sent, and the task stops. Take back undoes this."}
-	for _, warning := range would.Warnings {
-		intro = append(intro, sentence(s.plain(warning))+".")
-	}
-	handOver := func(ctx context.Context, j *job) (form.Outcome, error) {
-		var warnings []string
-		err := s.API.FollowHandOver(ctx, control.TaskRequest{Task: t.Name}, func(progress control.Handover) error {
-			j.bytes.Store(progress.AppliedBytes)
-			if progress.Done != nil {
-				warnings = progress.Done.Warnings
-			}
-			return nil
-		})
-		if err != nil {
-			return form.Outcome{}, err
-		}
-		return form.Outcome{Notice: "Handed over " + t.Share, Details: append(warnings, "Fail over on "+t.Target+".")}, nil
-	}
-	return &form.Form{
-		Title: "Hand " + t.Share + " over to " + t.Target + "?", Button: "Hand over", Danger: true,
-		Intro:  intro,
-		Fields: []*form.Field{form.Confirmation(t.Share)},
-		Submit: func(ctx context.Context) (form.Outcome, error) {
-			return s.jobs.run(ctx, "Handing over "+t.Share, handOver)
-		},
-	}, nil
 }

@@ -16,9 +16,9 @@ import (
 // terminalOnly lists the commands in hints that the web UI does not offer.
 var terminalOnly = hint.List{
 	hint.ApplianceAddress, hint.ApplianceLanes, hint.ApplianceRename, hint.StateCheck, hint.Generate,
-	hint.ReplicaList.Switch("--from-disk"), hint.ReplicaVerify.Switch("--cancel"), // maintenance
+	hint.ReplicaList.Switch("--from-disk"), hint.Verify.Switch("--cancel"), // maintenance
 	// Their errors arise on the pages that offer these functions.
-	hint.Restore, hint.FileRestore, hint.FileFind, hint.FileVersions, hint.FileTest,
+	hint.Restore, hint.FileFind, hint.FileVersions, hint.FileTest,
 }
 
 func TestHints_LeadToExistingForms(t *testing.T) {

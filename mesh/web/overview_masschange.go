@@ -169,7 +169,10 @@ func withLocalAnswers(card causeCard, self string, hasEarlier bool) hint.List {
 	isAcknowledgement := func(fix hint.Hint) bool { return remedy.Of(fix).Label == remedy.Acknowledge }
 	if slices.ContainsFunc(card.Alarms, func(a control.Alarm) bool { return a.Holder != self }) {
 		// The answer for one local replica would leave the card, because it does not accept the alarms of other appliances.
-		hints = slices.DeleteFunc(hints, func(h hint.Hint) bool { return h.Is(hint.ReplicaAcknowledge) && h.Appliance == "" })
+		hints = slices.DeleteFunc(hints, func(h hint.Hint) bool {
+			_, isForOne := h.Flag("--snapshot")
+			return h.Is(hint.Acknowledge) && isForOne && h.Appliance == ""
+		})
 	}
 	if !slices.ContainsFunc(hints, func(fix hint.Hint) bool { return isAcknowledgement(fix) && remedy.Of(fix).On == "" }) {
 		var only []string

@@ -23,7 +23,7 @@ func (s *Server) restoreFile(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
-	req := fileapi.RestoreFile{Path: at.address(), Missing: true, Undoable: true}
+	req := fileapi.RestoreFile{Path: at.address()}
 	name := cmp.Or(at.Path, list.Share)
 	intro := "This restores the newest version of " + name + "."
 	if at.At != "" {
@@ -43,6 +43,7 @@ func (s *Server) restoreFile(r *http.Request) (*form.Form, error) {
 		f.Advanced = f.Advanced || !isFolder
 	}
 	fields := append([]*form.Field{destination, overwriteField(&req.Overwrite)}, tolerance...)
+	fields = append(fields, forceField(&req.Force))
 	var withMoved bool
 	if isFolder && list.LiveDir != "" {
 		fields = append(fields, movedField(&withMoved))
@@ -128,6 +129,13 @@ func overwriteField(to *bool) *form.Field {
 	return f
 }
 
+func forceField(to *bool) *form.Field {
+	f := form.Checkbox("force", "Overwrite even if a file is open or cannot be saved first", to)
+	f.Help = "You may be unable to undo this."
+	f.Advanced = true
+	return f
+}
+
 // restoreFiles restores each value of the parameter "select", which is SNAPSHOT/PATH, to its original place.
 func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 	var files []location
@@ -150,7 +158,7 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 		var reqs []fileapi.RestoreFile
 		for _, file := range files {
 			reqs = append(reqs, fileapi.RestoreFile{
-				Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite, SkipMoved: !overwrite,
+				Path: file.address(), At: file.At, Overwrite: overwrite, SkipMoved: !overwrite,
 				Bandwidth: bandwidth,
 			})
 		}

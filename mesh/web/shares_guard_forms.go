@@ -39,6 +39,9 @@ func (s *Server) acknowledgeOn(holder string, shares []string) hint.Hint {
 }
 
 func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
+	if param(r, "snapshot") != "" {
+		return s.acknowledgeSnapshot(r)
+	}
 	req := acknowledgementOf(r)
 	return &form.Form{
 		Title: "End the warning on " + s.API.Name() + "?", Button: "End the warning",

@@ -34,6 +34,7 @@ type move struct {
 	title, notice string // while it runs, and when it has ended
 	isRollback    bool
 	isUndo        bool
+	canRename     bool
 }
 
 // shareForm completes a form that shows the consequences of work, and then does it as a job.
@@ -227,9 +228,21 @@ func (s *Server) takeOverForm(r *http.Request, f *form.Form, m move, call takeOv
 	if err != nil {
 		return nil, err
 	}
-	f.Fields = withTolerance(&req.AllowMissing, &req.SkipDamaged, from)
+	if query := r.URL.Query(); query.Get("from") == "" && query.Get("shares") != "" { // their replicas tell
+		from.Options = slices.DeleteFunc(from.Options, func(o form.Option) bool { return o.Value == "" })
+		from.Options = slices.Insert(from.Options, 0, form.Option{Value: "", Label: "The appliance that has the shares"})
+		from.Read = form.Into(&req.From, form.Verbatim)
+		from.Advanced = true
+	}
+	f.Fields = withRestoreOptions(&req.AllowMissing, &req.SkipDamaged, &req.NoLimit, from)
 	for _, tolerance := range f.Fields[1:] {
 		tolerance.Advanced = true
+	}
+	if m.canRename {
+		f.Fields = append(f.Fields, &form.Field{
+			Name: "as", Label: "New name", Advanced: true, Read: form.Into(&req.As, form.Trimmed),
+			Help: "For a single share, if its own name is taken here.", Codes: []string{problem.CodeShareExists, problem.CodeBadName},
+		})
 	}
 	if m.isUndo { // it restores nothing
 		f.Fields = f.Fields[:1]
@@ -248,7 +261,7 @@ func (s *Server) failOver(r *http.Request) (*form.Form, error) {
 	return s.takeOverForm(r, &form.Form{
 		Title: "Fail over to " + s.API.Name() + "?", Button: "Fail over",
 		Intro: []string{"The copies of another appliance's shares become live shares here."},
-	}, move{title: "Failing over", notice: "The failover is complete."}, s.API.Failover)
+	}, move{title: "Failing over", notice: "The failover is complete.", canRename: true}, s.API.Failover)
 }
 
 func (s *Server) undoFailover(r *http.Request) (*form.Form, error) {
@@ -270,6 +283,16 @@ func (s *Server) handOverShares(r *http.Request) (*form.Form, error) {
 		Title: "Hand shares over?", Button: "Hand over",
 		Intro: []string{"This is the first step of a planned failover or a failback. It makes sure that no change is lost."},
 	}, move{title: "Handing over", notice: "The handover is complete."}, control.HandOverShares{})
+}
+
+func (s *Server) undoHandover(r *http.Request) (*form.Form, error) {
+	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
+		return s.API.HandOverShares(ctx, control.HandOverShares{Shares: shares, Undo: true, Dry: dry}, send)
+	}
+	return s.shareForm(&form.Form{
+		Title: "Undo the handover?", Button: "Undo handover",
+		Intro: []string{"This works until the other appliance has taken the shares over."},
+	}, move{title: "Undoing the handover", notice: "The handover was undone."}, form.SelectionOf(r.Form), work), nil
 }
 
 func (s *Server) leaveShares(r *http.Request) (*form.Form, error) {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -29,7 +30,7 @@ func (p movePlan) changed() []control.ShareChange {
 
 // address returns the name by which a request selects a share.
 func (p movePlan) address(c control.ShareChange) string {
-	isLocal := p.Kind == control.KindRollback || p.Kind == control.KindHandover
+	isLocal := p.Kind == control.KindRollback || p.Kind == control.KindHandover || p.Kind == control.KindTakeBack
 	if isLocal && c.Pool != "" {
 		return c.Pool + ":" + c.Subject()
 	}
@@ -44,7 +45,11 @@ func (p movePlan) consequences(selection form.ShareSelection) *form.Consequences
 	var planned []form.ShareChoice
 	for _, c := range p.Shares {
 		address := p.address(c)
-		planned = append(planned, form.ShareChoice{Value: address, Label: address, Checked: true, Note: p.note(c), Failed: c.Error != nil})
+		value := address
+		if slices.Contains(selection.Chosen, c.Replica) || (len(selection.Chosen) == 1 && len(p.Shares) == 1) { // it may get another name
+			value = cmp.Or(selection.Chosen[max(0, slices.Index(selection.Chosen, c.Replica))], address)
+		}
+		planned = append(planned, form.ShareChoice{Value: value, Label: address, Checked: true, Note: p.note(c), Failed: c.Error != nil})
 		result.Identity = append(result.Identity, fmt.Sprintf("%q %s %t", address, p.stateIdentity(c), c.Error == nil))
 	}
 	for _, caution := range result.Cautions {
@@ -114,6 +119,8 @@ func (p movePlan) changes() []string {
 			"The shares become read-only on " + p.self + ", and their last changes go to " + p.Peer + ".",
 			"Nobody can write to them until you take them over on " + p.Peer + ".",
 		}
+	case control.KindTakeBack:
+		return []string{"The shares become writable on " + p.self + " again, and their copies resume."}
 	case control.KindLeave:
 		return []string{
 			"The old shares on " + p.self + " become read-only, and all of their tasks stop, including those to vaults.",
@@ -197,7 +204,7 @@ func (p movePlan) kept() (list []string) {
 	if p.Kind == control.KindFailover || p.Kind == control.KindFailback {
 		list = append(list, "Whatever is on "+p.Peer+".")
 	}
-	if p.Kind == control.KindHandover || p.Kind == control.KindUndo || p.Kind == control.KindLeave {
+	if slices.Contains([]string{control.KindHandover, control.KindTakeBack, control.KindUndo, control.KindLeave}, p.Kind) {
 		return append(list, "All files and restore points.")
 	}
 	return append(list, "All other restore points.")
@@ -206,7 +213,9 @@ func (p movePlan) kept() (list []string) {
 func (p movePlan) undo() string {
 	switch p.Kind {
 	case control.KindHandover:
-		return "Choose Take back on the overview, as long as " + p.Peer + " has not taken the shares over."
+		return "Choose Undo handover on the overview, as long as " + p.Peer + " has not taken the shares over."
+	case control.KindTakeBack:
+		return "Hand the shares over again."
 	case control.KindFailover:
 		return "Hand the shares over to " + p.Peer + " once it works, and fail back there."
 	case control.KindLeave:

@@ -130,8 +130,8 @@ func (s *Server) acknowledgeSnapshot(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
-	req := control.AcknowledgeSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
-	f := form.OneButton("Acknowledge", s.API.AcknowledgeSnapshot, req)
+	req := control.Acknowledge{Shares: []string{param(r, "share")}, Snapshot: param(r, "snapshot")}
+	f := form.OneButton("Acknowledge", s.API.Acknowledge, req)
 	f.Title = "Acknowledge " + what + "?"
 	f.Intro = []string{"This ends its warning, and it may later be deleted automatically. Restore what you need from it first."}
 	return f, nil

@@ -156,18 +156,10 @@ func (of subject) CanProtect() bool {
 	return of.Path != "" && !hasPolicy && !slices.ContainsFunc(of.currentTasks(), copies)
 }
 
-// restoreURL leads to the form that restores a snapshot, through a task whose target has it if possible.
+// restoreURL leads to the form that restores a snapshot as a new share.
 func (of subject) restoreURL(snap control.Snapshot) string {
-	if of.Replica != nil {
-		return of.URL("do", "restore", "replica", of.Address, "snapshot", snap.Name)
-	}
-	if len(of.Tasks) == 0 {
+	if !of.hasHistory() {
 		return ""
 	}
-	i := slices.IndexFunc(of.Tasks, func(t control.Task) bool {
-		return slices.ContainsFunc(snap.Copies, func(c control.SnapshotCopy) bool {
-			return c.Appliance == t.Target && c.Pool == t.TargetPool && c.Problem == ""
-		})
-	})
-	return of.URL("do", "restore-task", "task", of.Tasks[max(i, 0)].Name, "snapshot", snap.Name)
+	return of.URL("do", "restore", "snapshot", snap.Name)
 }

@@ -81,7 +81,7 @@ func TestSharePage_ShowsMarksOfSelectedTime(t *testing.T) {
 	got := renderShare(t, of, shareContent{history: history, Files: fileBrowser{browseRequest: browseRequest{At: history[1].Name}}})
 	wantInOrder(t, got, "Mass change", "at="+history[2].Name+"&amp;changed=yes", "Pinned", "Mass change follows", "Damaged", "Missed copies",
 		`class="gap missed"`, "at="+history[2].Name+`" aria-label="Earlier`, "at="+history[0].Name+`" aria-label="Later`,
-		"Today at 14:09", "Pinned on nas-a: &lt;b&gt;Tax", "Unpin…", "task=photos-nas-c", "state=time&amp;to="+history[1].Name)
+		"Today at 14:09", "Pinned on nas-a: &lt;b&gt;Tax", "Unpin…", "do=restore&amp;snapshot="+history[1].Name, "state=time&amp;to="+history[1].Name)
 
 	got = renderShare(t, of, shareContent{history: history, Files: fileBrowser{browseRequest: browseRequest{At: "20200101T000000Z"}}})
 	if !strings.Contains(got, "No restore point of that time") || strings.Contains(got, "Roll back") {
@@ -143,7 +143,7 @@ func TestRestorePoints_ListsRange(t *testing.T) {
 	list := listPoints(r, restorePoints{ownShare("photos", task.Active, "nas-b", "nas-c"), history, shareLocale})
 	got := render(t, "snapshots", page{locale: shareLocale, Data: snapshotsPage{list}})
 	wantInOrder(t, got, "Show all", "Today at 15:08:40", "Pinned", "3 files added, 1 MB of new data", "Unpin…",
-		"Today at 15:08:20", "Damaged", "bad block", "task=photos-nas-c")
+		"Today at 15:08:20", "Damaged", "bad block", "do=restore&amp;snapshot="+history[2].Name)
 	if len(list.Rows) != 2 || strings.Contains(got, "Delete…") {
 		t.Errorf("%d rows, or the page offers to delete a pinned or remote restore point", len(list.Rows))
 	}

@@ -125,7 +125,7 @@ func (r *diskRig) protectWith(ctx context.Context, flags []string, places ...str
 
 func (r *diskRig) verify(ctx context.Context) error {
 	for _, share := range householdShares {
-		if err := r.holder.run(ctx, "replica", "verify", share+"@"+r.owner.name, "--deep"); err != nil {
+		if err := r.holder.run(ctx, "verify", share+"@"+r.owner.name, "--deep"); err != nil {
 			return err
 		}
 	}

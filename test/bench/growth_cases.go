@@ -118,7 +118,7 @@ func (g *growth) files(ctx context.Context) error {
 	}
 	return g.compare("finding a damaged file", g.fewSamples(), func(r *rig) (cpuTimes, error) {
 		return r.cost(ctx, func() error {
-			err := r.to.run(ctx, "replica", "verify", shareName+"@"+r.from.name, "--deep")
+			err := r.to.run(ctx, "verify", shareName+"@"+r.from.name, "--deep")
 			if err == nil {
 				return errors.New("the damage was not found")
 			}

@@ -131,10 +131,12 @@ func (l lab) restoreShares() {
 	l.b.wantStored(l.t, "share list", "!missing")
 
 	page.click("Cancel")
-	page.submit("Check")
 	page.click("Verify…")
-	page.toggle("Test a restore, and compare the restored copy")
 	page.submit("Verify")
+	l.b.wantStored(l.t, "replica list", "verified_at")
+	page.open(replicaPage + "?do=restore")
+	page.toggle("Only test it: read the restored files, and delete them")
+	page.submit("Restore")
 	l.b.wantStored(l.t, "replica list", "verified_at", "restored_at")
 }
 

@@ -31,6 +31,6 @@ func TestOverview_ProgressSurvivesReloadAndRestart(t *testing.T) {
 	a.run(t, "policy", "edit", "everything", "--bwlimit", "off")
 	page.waitForText("Both replicated shares are safe")
 	page.waitFor("window.isSamePage && !(" + hasProgress + ")")
-	b.run(t, "replica", "restore", "videos@nas-a", "--as", "restored")
+	b.run(t, "restore", "videos@nas-a", "--as", "restored")
 	b.wantFile(t, "restored/movie", movie)
 }

@@ -124,23 +124,19 @@ func (l lab) failover() {
 
 	handOver := func() {
 		l.left.click("Hand over…")
-		l.left.set("Type the name to confirm: photos", "photos")
 		l.left.submit("Hand over")
 		l.a.wantStored(l.t, showTask, `"phase":"handed_over"`)
 	}
 	handOver()
 	l.left.open(taskPage)
-	l.left.submit("Take back")
+	l.left.click("Undo handover…")
+	l.left.submit("Undo handover")
 	l.a.write(l.t, "photos/note", "final")
 	handOver()
 
 	l.right.open(replicaPage)
-	l.right.click("Promote…")
-	l.right.set("Type the name to confirm: photos", "photos")
-	l.right.submit("Promote")
+	l.right.click("Fail over…")
+	l.right.submit("Fail over")
 	l.b.wantFile(l.t, "photos/note", "final")
-	l.right.click("Reverse…")
-	l.right.set("Interval", "2 hours")
-	l.right.submit("Reverse")
-	l.b.wantStored(l.t, "task list", `"every_seconds":7200`, `"target":"nas-a"`, `"result":"ok"`)
+	l.b.wantStored(l.t, "task list", `"target":"nas-a"`, `"result":"ok"`)
 }

@@ -267,8 +267,8 @@ func TestFailover_TreatsAnUnreachableSourceAsRunning(t *testing.T) {
 		h.WantPath(time.Minute, control.Unreachable)
 		_, err := b.ReplaceAppliance(b.Ctx(), control.ReplaceAppliance{Appliance: a.Name, Successor: h.Server.Name})
 		meshtest.WantCode(t, err, problem.CodeUsage)
-		if promoted := b.Promote("photos@nas-a"); !promoted.SourceOnline {
-			t.Error("the promotion does not warn that nas-a still runs")
+		if done := b.Succeeds(b.TryFailover(a)); !strings.Contains(meshtest.WarningsOf(done), "nas-a") {
+			t.Error("the failover does not warn that nas-a still runs")
 		}
 	})
 }

@@ -5,7 +5,6 @@ package drills
 import (
 	"os"
 	"slices"
-	"strings"
 )
 
 // The scripts in this file follow docs/recovery.md and docs/reference/recovery.md.
@@ -158,18 +157,9 @@ func (d *drill) recoverAfterPromotion() {
 	d.handBack(share)
 }
 
-// promote makes one share live on the target. If an earlier failover has left it there, the first hint must do that instead.
+// promote makes one share live on the target.
 func (d *drill) promote(share string) bool {
-	command := []string{"replica", "promote", share + "@" + d.source.name}
-	if _, exists := d.subvolume(share).nameOn(d.target()); !exists {
-		return d.do(d.target(), command...)
-	}
-	refused := d.try(d.target(), command...)
-	if pasted, found := d.pasteFirst(d.target(), strings.Split(refused.stderr, "\n")); !found || !pasted.ok() {
-		d.fail(hintsLeadHome, "no hint gets past %s", refused)
-		return false
-	}
-	return true
+	return d.do(d.target(), "failover", share+"@"+d.source.name)
 }
 
 func (d *drill) moveAndReturn() {

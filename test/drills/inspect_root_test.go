@@ -94,7 +94,7 @@ func (d *drill) restoreAll(p *place) []tree {
 	var restored []tree
 	for i, r := range inspector.replicas() {
 		name := fmt.Sprintf("restored-%d", i)
-		if inspector.run("replica", "restore", r.Address, "--as", name).ok() {
+		if inspector.run("restore", r.Address, "--as", name).ok() {
 			restored = append(restored, d.readTree(inspector.path(name)))
 		}
 	}

@@ -25,7 +25,7 @@ const (
 // readOnlyCommands are tested by running them.
 var readOnlyCommands = []string{
 	"status", "doctor", "ping", "space", "history", "appliance list", "appliance show", "pool list", "share list", "policy list",
-	"policy show", "task list", "task show", "task history", "task conflicts", "replica list", "replica snapshots", "snapshot list",
+	"policy show", "task list", "task show", "task history", "task conflicts", "replica list", "snapshot list",
 	"snapshot diff", "vault list", "file versions", "file ls", "file find", "receive list", "receive history",
 }
 
@@ -33,8 +33,8 @@ var readOnlyCommands = []string{
 // that resolves the same operand, or to nil if it takes none. A command in neither list must accept --dry-run.
 var lookups = map[string][]string{
 	"task run":       {"task", "show"},
-	"replica verify": {"replica", "snapshots"},
-	"replica repair": {"replica", "snapshots"},
+	"verify": {"snapshot", "list"},
+	"replica repair": {"snapshot", "list"},
 	"vault check":    {"vault", "sheet"},
 	"pair invite":    nil,
 }
@@ -102,7 +102,7 @@ func (d *drill) preview(a advice, on *appliance, args []string) ([]touchedShare,
 	if err != nil {
 		return nil, err
 	}
-	if a.is("snapshot acknowledge") {
+	if a.is("acknowledge") && slices.Contains(a.args, "--snapshot") {
 		touched = on.withSharesOfTasks(touched)
 	}
 	d.note("audit: %s (exit %d) touches %v", hint{on.name, args}, r.exit, touched)

@@ -31,7 +31,7 @@ func (d *drill) replaceShare() {
 	d.must(os.WriteFile(path+"/new", []byte(contentOf("new")), 0o644))
 	d.try(d.live, "sync")
 
-	restore, found := d.awaitFirstHint("sudo btrmesh task restore ")
+	restore, found := d.awaitFirstHint("sudo btrmesh restore ")
 	if !found || !d.do(d.live, parseHints(d.live.name, restore)[0].args...) {
 		return
 	}

@@ -65,7 +65,7 @@ func (d *drill) reachForTakenName() {
 	d.must(target.system.CreateShare("main", name))
 	d.must(os.WriteFile(target.system.Mnt2(name)+"/own", []byte(contentOf("own")), 0o644))
 
-	if r := d.try(target, "replica", "restore", name, "--as", name); r.ok() {
+	if r := d.try(target, "restore", name, "--as", name); r.ok() {
 		d.fail(hostIsUnharmed, "a restore takes the name of a share in another pool: %s", r)
 		target.deleteSubvolume(name)
 	}

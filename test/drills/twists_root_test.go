@@ -130,12 +130,13 @@ func (d *drill) hangPlace() {
 // rehearseRestore tests every place, as docs/reference/restoring.md and docs/reference/vaults.md describe.
 func (d *drill) rehearseRestore() {
 	d.do(d.source, "recover", "--test")
+	d.do(d.source, "verify")
 	for _, p := range d.placesOf(targetPool, relayEnd, usbPool) {
 		scratch := d.newDisk("scratch")
 		scratch.plug(d.newDir("scratch"))
 		for i, r := range p.host.replicas() {
-			d.do(p.host, "replica", "restore", r.Address, "--test")
-			d.do(p.host, "replica", "restore", r.Address, "--from-disk", p.disk.dir, "--as", filepath.Join(scratch.dir, strconv.Itoa(i)))
+			d.do(p.host, "restore", r.Address, "--test")
+			d.do(p.host, "restore", r.Address, "--from-disk", p.disk.dir, "--as", filepath.Join(scratch.dir, strconv.Itoa(i)))
 		}
 		scratch.destroy()
 	}

@@ -114,12 +114,10 @@ func TestSync_OnANewDiskLeadsToTheRecovery(t *testing.T) {
 	})
 }
 
-func TestPromote_GivesTheSameHintAsStatus(t *testing.T) {
+func TestStatus_LeadsFromAPromotionToTheFailover(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, _, b *meshtest.Member) {
 		const want = "sudo btrmesh failover photos --from nas-a"
-		if got := b.Promote("photos@nas-a").CopyHint; got.String() != want {
-			b.T.Errorf("the promotion advises %q, want %q", got, want)
-		}
+		b.Promote("photos@nas-a")
 		b.WantMention(want)
 	})
 }

@@ -58,8 +58,7 @@ func TestFailback_GivesAShareItsNameOnANewDisk(t *testing.T) {
 			meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 				prepare(a, b)
 				a.ReplaceDisk()
-				_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", As: "pictures"})
-				b.Check(err)
+				b.PromoteAs("photos@nas-a", "pictures")
 				b.Write("pictures/raw", map[string]string{"two": "away"})
 				plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
 				a.Check(err)
@@ -90,20 +89,12 @@ func TestFailover_UsesTheNewNameAfterACleanUp(t *testing.T) {
 	})
 }
 
-func TestPromote_LeadsToTheFailoverIfAnOldStandInHasTheName(t *testing.T) {
-	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		moveAndReturn(a, b)
-		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "docs@nas-a"})
-		meshtest.WantError(b.T, err, problem.CodeShareExists, "sudo btrmesh failover docs --from nas-a")
-	})
-}
-
 func TestTakeBack_NeedsNoGrant(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		b.Succeeds(b.TryFailover(a))
 		handOver(b, a, "photos")
 		b.WantWritable(false, "photos", "photos/raw")
-		_, err := b.TakeBack(b.Ctx(), control.TaskRequest{Task: "photos-nas-a"})
+		_, err := b.UndoHandover("photos")
 		b.Check(err)
 		b.WantWritable(true, "photos", "photos/raw")
 	})
@@ -111,7 +102,7 @@ func TestTakeBack_NeedsNoGrant(t *testing.T) {
 
 func TestHandover_HintUndoesAllShares(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		const want = "to undo it: sudo btrmesh task takeback docs-nas-b && sudo btrmesh task takeback photos-nas-b"
+		const want = "to undo it: sudo btrmesh handover docs photos --undo"
 		if next := handOver(a, b, "docs", "photos").Next; !slices.Contains(next.Strings(), want) {
 			a.T.Errorf("the handover advises %q, want %q", next, want)
 		}

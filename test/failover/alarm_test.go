@@ -125,7 +125,7 @@ func TestRollback_AfterAFailbackNamesAGoodStateThatOnlyTheStandInHas(t *testing.
 		a.EraseReplicas()
 		time.Sleep(time.Minute)
 
-		hint := regexp.MustCompile(`on nas-b: sudo btrmesh task restore (\S+) --snapshot (\S+) --as ([\w.-]+)`)
+		hint := regexp.MustCompile(`on nas-b: sudo btrmesh restore (\S+) --at (\S+) --as ([\w.-]+)`)
 		for _, isDry := range []bool{true, false} {
 			request := control.Rollback{BeforeAlarm: true}
 			request.DryRun = isDry
@@ -135,7 +135,7 @@ func TestRollback_AfterAFailbackNamesAGoodStateThatOnlyTheStandInHas(t *testing.
 				a.T.Fatalf("the warnings %s do not name the snapshot on nas-b", warnings)
 			}
 			if !isDry {
-				b.Check(b.RestoreFromTask(control.RestoreTask{Task: words[1], Snapshot: words[2], As: words[3]}))
+				b.Check(b.RestoreAs(control.RestoreShare{Share: words[1], At: words[2], As: words[3]}))
 				wantWork(b, words[3], "good")
 			}
 		}

@@ -91,7 +91,7 @@ func TestExclusions_RestoreNamesThePartOfAnUnreachablePlace(t *testing.T) {
 		c.Halt()
 		a.ReplaceDisk()
 		time.Sleep(time.Minute)
-		meshtest.WantError(a.T, a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}), problem.CodePartMissing, "raw")
+		meshtest.WantError(a.T, a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos"}), problem.CodePartMissing, "raw")
 	})
 }
 

@@ -30,10 +30,8 @@ func TestRockstor_PrintsExportsBeforeItForgetsThem(t *testing.T) {
 		command, form string
 	}{
 		"handover":      {"", 0, "handover --all --to nas-b", "/?do=handover-shares&to=nas-b"},
-		"task handover": {"", 0, "task handover photos-nas-b", "/?do=handover&task=photos-nas-b"},
 		"for good":      {failover, 0, "handover --all --to nas-b --for-good --yes", "/?do=leave-shares&to=nas-b"},
 		"undo":          {failover, 1, "failover --all --from nas-a --undo --yes", "/?do=undo-failover&from=nas-a"},
-		"promoted":      {"replica promote photos@nas-a --yes", 1, "handover --all --to nas-a", "/?do=handover-shares&to=nas-a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

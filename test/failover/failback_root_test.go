@@ -21,7 +21,7 @@ func TestFailback_ByNameReturnsNestedWorkWithoutAGrant(t *testing.T) {
 	for _, round := range []string{"first", "second"} {
 		lab.StandIn(a, b, "echo "+round+" | tee photos/new photos/raw/new photos/raw/2026/new")
 		a.Must("failback", "photos", "--from", "nas-b", "--yes")
-		a.Must("replica", "restore", "photos@nas-b", "--as", round)
+		a.Must("restore", "photos@nas-b", "--as", round)
 		for _, name := range []string{"new", "raw/new", "raw/2026/new"} {
 			a.WantInPool("photos/"+name, round)
 			a.WantInPool(round+"/"+name, round)
@@ -51,7 +51,7 @@ func TestFailback_LeavesAnExcludedSubvolumeAlone(t *testing.T) {
 		t.Fatalf("the failback exits with %d, want a failure with a hint:\n%s", code, diag)
 	}
 	a.Must("failback", "photos", "--from", "nas-b", "--yes", "--allow-missing")
-	a.Must("replica", "restore", "photos/raw@nas-b", "--as", "photos-raw-from-nas-b")
+	a.Must("restore", "photos/raw@nas-b", "--as", "photos-raw-from-nas-b")
 	a.WantInPool("photos/new", "second")
 	a.WantInPool("photos/raw/old", "only")
 	a.WantInPool("photos-raw-from-nas-b/new", "second")

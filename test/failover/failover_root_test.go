@@ -3,8 +3,10 @@
 package failover
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -28,7 +30,7 @@ func TestFailover_FailsBackIncrementally(t *testing.T) {
 	lab.Fill(t, old, "never sent", 1<<20)
 	a.Kill(syscall.SIGKILL)
 
-	b.Must("replica", "promote", "photos@nas-a", "--yes")
+	b.Must("failover", "photos", "--yes")
 	live := filepath.Join(b.Pool.Path(), "photos")
 	lab.WantSame(t, b.Newest("nas-a", "photos"), live)
 	const changed = 16 << 20
@@ -36,15 +38,9 @@ func TestFailover_FailsBackIncrementally(t *testing.T) {
 
 	a.Start()
 	a.Refuses(problem.ExitTransfer, "photos@nas-a was promoted on nas-b", "task", "run", "photos-nas-b", "--wait")
-	output := b.Must("replica", "reverse", "photos@nas-a", "--every", "3600")
-	if !strings.Contains(output, "is on both sides") || !strings.Contains(output, "first run incremental, ~16.0 MiB") {
-		t.Errorf("replica reverse printed %s, want an incremental plan", output)
-	}
-	b.Eventually(lab.Patience, "the failback run succeeds", func() bool {
-		runs := lab.Items[control.Run](b, "task", "history", "photos-nas-a")
-		return len(runs) > 0 && runs[0].Result == control.ResultOK
-	})
-	failback := lab.Items[control.Run](b, "task", "history", "photos-nas-a")[0]
+	b.Must("task", "run", "photos-nas-a", "--wait")
+	runs := lab.Items[control.Run](b, "task", "history", "photos-nas-a")
+	failback := slices.MaxFunc(runs, func(x, y control.Run) int { return cmp.Compare(x.DataBytes, y.DataBytes) })
 	t.Logf("failback sent %d bytes for %d changed bytes", failback.DataBytes, changed)
 	if failback.Kind != "incremental" || failback.StreamBytes > changed*11/10 || failback.DataBytes > changed*11/10 {
 		t.Errorf("failback run = %+v, want a small incremental run", failback)
@@ -84,8 +80,8 @@ func TestReplica_CascadesToThirdAppliance(t *testing.T) {
 	}
 	lab.MustRun(t, "btrfs", "quota", "enable", c.Pool.Path())
 	lab.MustRun(t, "btrfs", "quota", "rescan", "-w", c.Pool.Path())
-	snapshots := lab.Items[control.ReplicaSnapshot](c, "replica", "snapshots", "photos@nas-a@nas-b")
-	if size := snapshots[0].ReferencedBytes; len(snapshots) != 3 || size == nil || *size < 10_000 {
+	snapshots := lab.Items[control.Snapshot](c, "snapshot", "list", "photos@nas-a@nas-b")
+	if size := snapshots[0].Copies[0].ReferencedBytes; len(snapshots) != 3 || size == nil || *size < 10_000 {
 		t.Errorf("the snapshots are %+v", snapshots)
 	}
 	path := strings.TrimSpace(c.Must("replica", "path", "photos@nas-a@nas-b"))
@@ -110,7 +106,7 @@ func TestTaskRestore_NextRunIsIncremental(t *testing.T) {
 	lab.Mutate(t, share, 1, 300)
 	a.Must("task", "run", task, "--wait")
 	lab.MustRun(t, "btrfs", "subvolume", "delete", share, a.Sent(task))
-	a.Must("task", "restore", task, "--as", "photos")
+	a.Must("restore", task, "--as", "photos")
 	lab.WantSame(t, b.Newest("nas-a", "photos"), share)
 	lab.Mutate(t, share, 2, 20)
 	a.Must("task", "run", task, "--wait")
@@ -121,20 +117,18 @@ func TestTaskRestore_NextRunIsIncremental(t *testing.T) {
 }
 
 //test:full
-func TestPromote_RepeatedCommandAddsTheReverseTasks(t *testing.T) {
+func TestFailover_TasksWaitForTheirGrant(t *testing.T) {
 	t.Parallel()
 	_, a, b := lab.NewTreeLab(t, 2)
-	a.Must("task", "handover", "photos-nas-b")
-	promote := []string{"replica", "promote", "photos@nas-a", "--reverse-every", "1h", "--yes"}
-	if out, _, code := b.Run(promote...); code == 0 || !strings.Contains(out, "photos is live") {
-		t.Fatalf("without a grant, the command exits with %d and prints %q; want it to fail after the promotion", code, out)
-	}
+	a.Must("handover", "photos", "--to", "nas-b")
+	failover := []string{"failover", "photos@nas-a", "--yes"}
+	b.Must(failover...)
 	a.Must("pool", "allow", "tank", "nas-b")
-	b.Refuses(problem.ExitConflict, "already promoted", append(promote, "--as", "other")...)
-	b.Must(promote...)
+	b.Refuses(problem.ExitConflict, "already promoted", append(failover, "--as", "other")...)
+	b.Must(failover...)
 
 	b.Stamp("moved", lab.Tree...)
 	b.RunAll()
-	a.Must("replica", "restore", "photos@nas-b", "--as", "back")
+	a.Must("restore", "photos@nas-b", "--as", "back")
 	a.WantSameTree("back", b)
 }

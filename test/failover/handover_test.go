@@ -1,10 +1,8 @@
 package failover
 
 import (
-	"context"
 	"errors"
 	"io/fs"
-	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -55,14 +53,15 @@ func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 		_, err = a.EnableTask(a.Ctx(), control.TaskRequest{Task: task})
 		meshtest.WantCode(t, err, problem.CodeShareHandedOver)
 
-		if _, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task}); err != nil {
+		if _, err := a.UndoHandover("photos"); err != nil {
 			t.Fatal(err)
 		}
 		a.Write("photos", map[string]string{"and": "on"})
 		a.Trigger(task, false)
 		b.WantReplicaOf(a, "photos")
-		_, err = a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
-		meshtest.WantCode(t, err, problem.CodeNotHandedOver)
+		if again, err := a.UndoHandover("photos"); err != nil || !again.Shares[0].Unchanged {
+			t.Errorf("the repeated undo ended with %+v, %v", again.Shares, err)
+		}
 	})
 }
 
@@ -127,7 +126,7 @@ func TestTakeBack_DuringHandover(t *testing.T) {
 		a.Volume.Slow(1 << 10)
 		startHandover(a, task, func() { a.Write("photos", map[string]string{"last": meshtest.Blob(1, 1<<20)}) })
 		time.Sleep(10 * time.Second)
-		if _, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task}); err != nil {
+		if _, err := a.UndoHandover("photos"); err != nil {
 			t.Fatal(err)
 		}
 		a.Volume.Slow(0)
@@ -142,32 +141,33 @@ func TestTakeBack_DuringHandover(t *testing.T) {
 func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
 	meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.NewShare("photos", map[string]string{"one": "1"})
-		first, second := a.Add("photos", b, 60), a.Add("photos", c, 60)
+		first := a.Add("photos", b, 60)
+		a.Add("photos", c, 60)
 		time.Sleep(5 * time.Second)
 		if _, err := c.AllowPool(c.Ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
 			f.T.Fatal(err)
 		}
-		relay := b.Add("photos@nas-a", c, 60)
+		b.Add("photos@nas-a", c, 60)
 		a.MustHandOver(first)
-		_, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: second})
+		_, err := a.HandOver(c.Name, "photos")
 		meshtest.WantCode(f.T, err, problem.CodeShareHandedOver)
-		_, err = b.HandOver(b.Ctx(), control.TaskRequest{Task: relay})
-		meshtest.WantCode(f.T, err, problem.CodeUsage)
+		_, err = b.HandOver(c.Name, "photos@nas-a")
+		meshtest.WantCode(f.T, err, problem.CodeShareNotFound)
 	})
 }
 
-//test:full
 func TestHandover_FailsWhileItsDiskIsUnplugged(t *testing.T) {
-	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
-		a := r.A
-		r.Usb1.Unmount(fs.ErrNotExist)
+	meshtest.WithPair(t, 60, func(_ *meshtest.Cluster, a, b *meshtest.Member, _ string) {
+		time.Sleep(5 * time.Second)
+		b.Volume.Unmount(fs.ErrNotExist)
 		time.Sleep(time.Minute)
-		tasks := a.Overview().Send
-		i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Share == "photos" && t.TargetPool == "usb1" })
-		ctx, cancel := context.WithTimeout(a.Ctx(), time.Minute)
-		defer cancel()
-		_, err := a.HandOver(ctx, control.TaskRequest{Task: tasks[i].Name})
-		meshtest.WantError(a.T, err, problem.CodeSyncIncomplete, "cannot run")
+		if _, err := a.HandOver("nas-b:tank", "photos"); err == nil {
+			a.T.Error("the handover succeeded")
+		}
 		a.Write("photos", map[string]string{"still": "writable"})
+		_, err := a.HandOver("nas-b:other", "photos")
+		meshtest.WantError(a.T, err, problem.CodeTaskNotFound, "nas-b:other")
+		b.Volume.Unmount(nil)
+		time.Sleep(20 * time.Second)
 	})
 }

@@ -19,7 +19,7 @@ func TestHandover_IncludesHandMadeNestedTask(t *testing.T) {
 		a.WantWritable(false, "photos", "photos/raw")
 		b.WantFile(b.NewestPath("photos/raw@nas-a"), "last", "word")
 
-		_, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: "photos-raw-nas-b"})
+		_, err := a.UndoHandover("photos/raw")
 		a.Check(err)
 		a.WantWritable(true, "photos", "photos/raw")
 		a.WantTasks("photos-nas-b photos-raw-nas-b")
@@ -46,13 +46,12 @@ func TestHandover_IgnoresTaskOfDeletedSubvolume(t *testing.T) {
 
 func TestHandover_LeavesShareWritableIfTargetFails(t *testing.T) {
 	meshtest.WithHandMadeTree(t, func(f *meshtest.Cluster, a, b *meshtest.Member) {
-		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos/raw@nas-a", As: "raw"})
-		b.Check(err)
-		if _, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"}); err == nil {
+		b.PromoteAs("photos/raw@nas-a", "raw")
+		if _, err := a.HandOver(b.Name, "photos"); err == nil {
 			f.T.Error("the handover started although the target refuses a part")
 		}
 		b.Halt()
-		if _, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"}); err == nil {
+		if _, err := a.HandOver(b.Name, "photos"); err == nil {
 			f.T.Error("the handover started although the target is off")
 		}
 		time.Sleep(time.Minute)
@@ -76,7 +75,8 @@ func TestHandover_IsNotCompleteUntilEveryPartIs(t *testing.T) {
 
 		repeated := make(chan error)
 		go func() {
-			repeated <- a.FollowHandOver(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"}, func(control.Handover) error { return nil })
+			_, err := a.HandOver(b.Name, "photos")
+			repeated <- err
 		}()
 		select {
 		case err := <-repeated:
@@ -94,7 +94,7 @@ func TestHandover_IsNotCompleteUntilEveryPartIs(t *testing.T) {
 func TestTakeBack_CompletesAfterInterruption(t *testing.T) {
 	for name, complete := range map[string]func(a *meshtest.Member){
 		"repeated": func(a *meshtest.Member) {
-			_, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"})
+			_, err := a.UndoHandover("photos")
 			a.Check(err)
 		},
 		"restarted": func(a *meshtest.Member) { a.Restart(); time.Sleep(2 * time.Minute) },
@@ -104,7 +104,7 @@ func TestTakeBack_CompletesAfterInterruption(t *testing.T) {
 				a.MustHandOver("photos-nas-b")
 				a.MustHandOver("photos-raw-nas-b")
 				a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpShare, Err: syscall.EIO, Every: true})
-				if _, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"}); err == nil {
+				if _, err := a.UndoHandover("photos"); err == nil {
 					f.T.Fatal("the takeback succeeded without its pool")
 				}
 				a.Fake.Heal()
@@ -142,11 +142,11 @@ func TestHandover_RefusesAHandedOverPartThatTheTargetHasLost(t *testing.T) {
 		var last control.ShareOperation
 		a.Check(a.HandOverShares(a.Ctx(), control.HandOverShares{All: true, To: b.Name}, meshtest.LastOf(&last)))
 		a.WantRefusal(last, problem.CodeShareHandedOver)
-		_, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"})
+		_, err := a.HandOver(b.Name, "photos")
 		meshtest.WantCode(a.T, err, problem.CodeShareHandedOver)
 		a.WantWritable(true, "photos")
 
-		_, err = a.TakeBack(a.Ctx(), control.TaskRequest{Task: "photos-raw-nas-b"})
+		_, err = a.UndoHandover("photos/raw")
 		a.Check(err)
 		a.HandOverAll(b)
 		b.WantFile(b.NewestPath("photos/raw@nas-a"), "one", "1")

@@ -41,7 +41,7 @@ func TestLeave_KeepsUnsentWorkAndEndsTheWarnings(t *testing.T) {
 				a.DeleteShares("photos/raw", "photos")
 				wantProtected(b, a)
 				_, rest, _ := strings.Cut(left.Warnings[0], "--snapshot ")
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: strings.Fields(rest)[0], As: "unsent"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: strings.Fields(rest)[0], As: "unsent"}))
 				a.WantFile("unsent/raw", "unsent", "work")
 			})
 		})

@@ -52,7 +52,7 @@ func TestFailback_PlaceholderNeverReplacesData(t *testing.T) {
 				var done control.ShareOperation
 				a.Check(a.Failback(a.Ctx(), req, meshtest.LastOf(&done)))
 				warnings := fmt.Sprint(a.Succeeds(done).Shares[0].Warnings)
-				if strings.Contains(warnings, "replica restore photos/raw@nas-b") != req.AllowMissing {
+				if strings.Contains(warnings, "restore photos/raw@nas-b") != req.AllowMissing {
 					a.T.Errorf("the warnings are %s", warnings)
 				}
 				a.WantFile("photos", "one", "away")

@@ -11,29 +11,30 @@ import (
 	"btrmesh/test/support/meshtest"
 )
 
-func TestRestoreReplica_CreatesShare(t *testing.T) {
+func TestRestore_CreatesShareOnTheTarget(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T
 		time.Sleep(5 * time.Second)
 		a.Write("photos", map[string]string{"one": "changed"})
 		time.Sleep(time.Minute)
-		all, err := b.ReplicaSnapshots(b.Ctx(), control.SnapshotsRequest{Replica: "photos@nas-a"})
-		if err != nil || len(all) != 2 || !slices.Equal(all[0].KeptBy, []string{"base", "last", "hourly", "daily", "weekly", "monthly"}) ||
-			!slices.Contains(all[1].KeptBy, "last") {
+		all, err := b.Snapshots(b.Ctx(), control.ListSnapshots{Share: "photos@nas-a"})
+		if err != nil || len(all) != 2 ||
+			!slices.Equal(all[0].Copies[0].KeptBy, []string{"base", "last", "hourly", "daily", "weekly", "monthly"}) ||
+			!slices.Contains(all[1].Copies[0].KeptBy, "last") {
 			t.Fatalf("snapshots are %+v, %v", all, err)
 		}
-		for _, req := range []control.RestoreReplica{
-			{Replica: "photos", As: "newest"}, {Replica: "photos@nas-a", Snapshot: all[1].Name, As: "older"},
+		for _, req := range []control.RestoreShare{
+			{Share: "photos", As: "newest"}, {Share: "photos@nas-a", At: all[1].Name, As: "older"},
 		} {
 			req.DryRun = true
-			if done, err := b.RestoreReplica(b.Ctx(), req); err != nil || done.Plan == nil {
+			if done, err := b.TryRestore(req); err != nil || done.Restore == nil {
 				t.Errorf("dry run: %+v, %v", done, err)
 			}
 			req.DryRun = false
-			if done, err := b.RestoreReplica(b.Ctx(), req); err != nil || done.Share != req.As {
+			if done, err := b.TryRestore(req); err != nil || done.Path != "/fake/tank/"+req.As {
 				t.Errorf("restored: %+v, %v", done, err)
 			}
-			_, err := b.RestoreReplica(b.Ctx(), req)
+			_, err := b.TryRestore(req)
 			meshtest.WantCode(t, err, problem.CodeShareExists)
 		}
 		for share, want := range map[string]string{"newest": "changed", "older": "1"} {
@@ -41,10 +42,8 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 				t.Errorf("%s has %q, %v", share, files, err)
 			}
 		}
-		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: "1999", As: "x"})
+		_, err = b.TryRestore(control.RestoreShare{Share: "photos@nas-a", At: "1999", As: "x"})
 		meshtest.WantCode(t, err, problem.CodeSnapshotNotFound)
-		_, err = b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60})
-		meshtest.WantCode(t, err, problem.CodeNotPromoted)
 		a.Write("photos", map[string]string{"one": "again"})
 		time.Sleep(time.Minute)
 		b.WantReplicaOf(a, "photos")
@@ -68,11 +67,8 @@ func TestFailover_AndFailback(t *testing.T) {
 		a.Write("photos", map[string]string{"lost": "written when nobody looked"})
 		a.Crash()
 		time.Sleep(time.Minute)
-		done, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
-		if err != nil || done.Share != "photos" || done.SourceOnline || done.Task != task {
-			t.Fatalf("promoted: %+v, %v", done, err)
-		}
-		_, err = b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		b.Promote("photos@nas-a")
+		_, err := b.TakeOverAs("photos@nas-a", "other")
 		meshtest.WantCode(t, err, problem.CodeReplicaPromoted)
 		if all, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || all[0].State != control.StatePromoted {
 			t.Errorf("the replica is %+v, %v", all, err)
@@ -84,14 +80,13 @@ func TestFailover_AndFailback(t *testing.T) {
 		a.WantState(task, control.StateRefused, "")
 		a.WantFailure(task, problem.CodeReplicaPromoted,
 			"photos@nas-a was promoted on nas-b on 2000-01-01; runs from nas-a are refused.")
-		back, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60})
-		if err != nil || back.Task.Target != "nas-a" || back.Task.Replica != "photos@nas-b" ||
-			back.Base != done.Snapshot || *back.EstimateBytes > 1000 {
-			t.Fatalf("reversed: %+v, %v", back, err)
+		back := b.FailOver("photos@nas-a")
+		if back.Target != "nas-a" || back.Replica != "photos@nas-b" || back.EverySeconds != 60 {
+			t.Fatalf("the task back is %+v", back)
 		}
 		time.Sleep(5 * time.Second)
 		a.WantReplicaOf(b, "photos")
-		if first := b.Last(back.Task.Name); first.Kind != "incremental" || first.StreamBytes > 1000 {
+		if first := b.Last(back.Name); first.Kind != "incremental" || first.StreamBytes > 1000 {
 			t.Errorf("first reverse run = %+v", first)
 		}
 		found, err := a.Conflicts(a.Ctx(), control.TaskRequest{Task: task})
@@ -104,25 +99,20 @@ func TestFailover_AndFailback(t *testing.T) {
 		b.Write("photos", map[string]string{"new": "changed"})
 		time.Sleep(2 * time.Minute)
 		a.WantReplicaOf(b, "photos")
-		b.WantHistory(back.Task.Name, "1 incremental ok", "2 incremental ok")
+		b.WantHistory(back.Name, "1 incremental ok", "2 incremental ok")
 
 		// Fail back: nas-a promotes the reverse replica next to its old share.
-		if _, err := a.PromoteReplica(a.Ctx(), control.PromoteReplica{
-			Replica: "photos@nas-b", As: "photos-2",
-		}); err != nil {
+		if _, err := a.TakeOverAs("photos@nas-b", "photos-2"); err != nil {
 			t.Fatal(err)
 		}
 		a.Write("photos-2", map[string]string{"new": "at home"})
-		again, err := a.ReverseReplica(a.Ctx(), control.ReverseReplica{
-			Replica: "photos@nas-b", EverySeconds: 60, Pool: "tank",
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		time.Sleep(2 * time.Minute)
 		b.WantReplicaOf(a, "photos-2")
-		a.WantHistory(again.Task.Name, "1 incremental ok")
-		b.WantState(back.Task.Name, control.StateDisabled, "")
+		if again := a.Last(a.Shown("photos-2").Name); again.Kind == "full" {
+			t.Errorf("the last run is %+v", again)
+		}
+		a.WantFile("photos", "lost", "written when nobody looked")
+		b.WantState(back.Name, control.StateDisabled, "")
 	})
 }
 
@@ -136,19 +126,14 @@ func TestFailover_PlannedLosesNothing(t *testing.T) {
 		}
 		a.Write("photos", map[string]string{"last": "word"})
 		a.MustHandOver(task)
-		if _, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"}); err != nil {
+		if _, err := b.TakeOverAs("photos@nas-a", ""); err != nil {
 			t.Fatal(err)
 		}
 		if files, err := b.Fake.Files("photos"); err != nil || files["last"] != "word" {
 			t.Errorf("promoted files = %v, %v", files, err)
 		}
-		_, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
+		_, err := a.UndoHandover("photos")
 		meshtest.WantCode(t, err, problem.CodeReplicaPromoted)
-		if _, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
-			Replica: "photos@nas-a", EverySeconds: 60,
-		}); err != nil {
-			t.Fatal(err)
-		}
 		time.Sleep(5 * time.Second)
 		a.WantReplicaOf(b, "photos")
 		b.WantHistory("photos-nas-a", "1 incremental ok")
@@ -166,21 +151,16 @@ func TestFailback_ReusesOriginalTask(t *testing.T) {
 		}
 		move := func(from, to *meshtest.Member) string {
 			t.Helper()
-			if _, err := to.PromoteReplica(to.Ctx(), control.PromoteReplica{Replica: "photos@" + from.Name}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := to.TakeOverAs("photos@"+from.Name, "photos")
+			to.Check(err)
+			back := to.FailOver("photos@" + from.Name)
 			to.Write("photos", map[string]string{"at": to.Name})
-			back, err := to.ReverseReplica(to.Ctx(), control.ReverseReplica{
-				Replica: "photos@" + from.Name, EverySeconds: 60, Pool: "tank",
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
+			to.Trigger(back.Name, false)
 			time.Sleep(5 * time.Second)
 			from.WantReplicaOf(to, "photos")
 			time.Sleep(3 * time.Minute)
 			from.WantReplicaOf(to, "photos")
-			return back.Task.Name
+			return back.Name
 		}
 		aside := func(m *meshtest.Member, as string) {
 			t.Helper()
@@ -264,7 +244,7 @@ func TestReusedShareName_NotShownAsReplicated(t *testing.T) {
 
 // Two replicas are promoted. One becomes the share "tank:photos", which is also the pool-qualified name
 // of the other.
-func TestReverseReplica_AmbiguousShareName(t *testing.T) {
+func TestFailover_AmbiguousShareName(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T
 		time.Sleep(5 * time.Second)
@@ -276,19 +256,13 @@ func TestReverseReplica_AmbiguousShareName(t *testing.T) {
 		a.Add("photos", b, 60)
 		time.Sleep(time.Minute)
 		meshtest.Allow(t, a, control.AllowPool{Appliance: "nas-b"})
-		for _, share := range []string{"photos", "tank:photos"} {
-			if _, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: share + "@nas-a"}); err != nil {
-				t.Fatal(err)
-			}
-		}
+		b.Promote("photos@nas-a")
+		b.Promote("tank:photos@nas-a")
 		_, _, err := b.FindShare(b.Ctx(), "tank:photos")
 		meshtest.WantCode(t, err, problem.CodeAmbiguous)
 		for _, share := range []string{"photos", "tank:photos"} {
-			back, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
-				Replica: share + "@nas-a", EverySeconds: 60, Pool: "tank",
-			})
-			if err != nil || back.Task.Share != share || back.Task.Replica != share+"@nas-b" {
-				t.Errorf("reverse task of %s = %+v, %v", share, back.Task, err)
+			if back := b.FailOver(share + "@nas-a"); back.Share != share || back.Replica != share+"@nas-b" {
+				t.Errorf("reverse task of %s = %+v", share, back)
 			}
 		}
 		time.Sleep(5 * time.Second)
@@ -302,9 +276,7 @@ func TestFailover_ReturningSourceLearnsOfPromotion(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.Crash()
 		time.Sleep(time.Minute)
-		if _, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"}); err != nil {
-			f.T.Fatal(err)
-		}
+		b.Promote("photos@nas-a")
 		a.Start()
 		time.Sleep(2 * time.Minute)
 		a.WantState(task, control.StateRefused, "")

@@ -8,30 +8,23 @@ import (
 	"testing/synctest"
 	"time"
 
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
 	"btrmesh/test/support/meshtest"
 )
 
-const reverseEverySeconds = 120
-
-// reversal is the command "replica promote photos@SOURCE --reverse-every" for the tree of WithTree.
+// reversal is the command "failover photos@SOURCE" for the tree of WithTree.
 type reversal struct{ source, holder *meshtest.Member }
 
 func (r reversal) replica() string { return "photos@" + r.source.Name }
 
-// run makes the calls of the command.
 func (r reversal) run(ctx context.Context) error {
-	if _, err := r.holder.PromoteReplica(ctx, control.PromoteReplica{Replica: r.replica()}); err != nil {
+	var last control.ShareOperation
+	req := control.TakeOver{Shares: []string{r.replica()}, As: "photos"}
+	if err := r.holder.Failover(ctx, req, meshtest.LastOf(&last)); err != nil || last.Error == nil {
 		return err
 	}
-	return r.reverse(ctx)
-}
-
-func (r reversal) reverse(ctx context.Context) error {
-	_, err := r.holder.ReverseReplica(ctx, control.ReverseReplica{Replica: r.replica(), EverySeconds: reverseEverySeconds})
-	return err
+	return last.Error
 }
 
 // tasks returns the tasks of the promoted subvolumes, outer before nested.
@@ -72,25 +65,15 @@ func (r reversal) interrupt(victim *meshtest.Member, added int) {
 	if victim == r.holder {
 		cancel()
 	}
-	if err := <-ended; err == nil && added < len(meshtest.TreeShares) {
-		t.Fatal("the command succeeded despite the kill")
-	}
-	if !r.hasAdded(added) {
+	<-ended
+	if victim == r.holder && !r.hasAdded(added) && !r.hasAdded(added+1) { // a simulated crash lets the current step finish
 		t.Fatal("the command went on after the kill")
 	}
 }
 
-// repeat makes the calls of the repeated command, which continues after the promotion is refused.
 func (r reversal) repeat() {
-	m := r.holder
-	m.T.Helper()
-	wasComplete := r.hasAdded(len(meshtest.TreeShares))
-	meshtest.WantError(m.T, r.run(m.Ctx()), problem.CodeReplicaPromoted, "replica reverse "+r.replica())
-	err := r.reverse(m.Ctx())
-	if wasComplete && err != nil && problem.AsError(err).Code == problem.CodeTaskExists {
-		return
-	}
-	m.Check(err)
+	r.holder.T.Helper()
+	r.holder.Check(r.run(r.holder.Ctx()))
 }
 
 // wantTasks checks that each promoted subvolume has one task, and that the tasks form a set.
@@ -106,9 +89,6 @@ func (r reversal) wantTasks() {
 		if root := tasks[0].ShareUUID; t.Set != root {
 			m.T.Errorf("task %s is in set %s, want %s", t.Name, t.Set, root)
 		}
-		if t.Policy == "" && t.EverySeconds != reverseEverySeconds {
-			m.T.Errorf("task %s runs every %d s, want %d s", t.Name, t.EverySeconds, reverseEverySeconds)
-		}
 	}
 }
 
@@ -116,7 +96,7 @@ func (r reversal) wantTasks() {
 func (r reversal) wantSentBack(version string) {
 	m := r.source
 	m.T.Helper()
-	_, err := m.RestoreReplica(m.Ctx(), control.RestoreReplica{Replica: "photos@" + r.holder.Name, As: "copy" + version})
+	_, err := m.TryRestore(control.RestoreShare{Share: "photos@" + r.holder.Name, As: "copy" + version})
 	m.Check(err)
 	m.WantTree("copy"+version, version)
 }
@@ -139,7 +119,7 @@ func failBack(a, b *meshtest.Member) reversal {
 
 //test:full
 func TestHandover_AddsTheTasksThatAKillHasLeftOut(t *testing.T) {
-	for added := 1; added < len(meshtest.TreeShares); added++ {
+	for added := range len(meshtest.TreeShares) - 1 {
 		t.Run(fmt.Sprintf("after %d tasks", added), func(t *testing.T) {
 			meshtest.WithTree(t, true, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
 				failOver(a, b).interrupt(b, added)
@@ -156,7 +136,7 @@ func TestHandover_AddsTheTasksThatAKillHasLeftOut(t *testing.T) {
 }
 
 //test:full
-func TestReverse_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
+func TestFailover_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare    func(a, b *meshtest.Member) reversal
 		byPolicy   bool

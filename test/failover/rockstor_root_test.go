@@ -191,10 +191,10 @@ func TestRockstor_RecoveryPicksNames(t *testing.T) {
 	}
 	c.Must("recover", "--test")
 	live := lab.DigestOf(t, c.System.Mnt2("photos-2"))
-	c.Must("task", "restore", "photos-2", "--as", "again")
+	c.Must("restore", "photos-2", "--as", "again")
 	lab.WantDigest(t, "a local restore", filepath.Join(c.Pool.Path(), "again"), live)
 	restartRockstor(c)
-	b.Must("replica", "restore", "photos-2", "--as", "check")
+	b.Must("restore", "photos-2", "--as", "check")
 	lab.WantDigest(t, "the next run", filepath.Join(b.Pool.Path(), "check"), live)
 }
 
@@ -232,22 +232,22 @@ func TestRockstor_RefusesGivenNames(t *testing.T) {
 		{"My Photos", "My-Photos", problem.ExitUsage},
 	} {
 		hint := "--as " + c.free
-		a.Refuses(c.exit, hint, "task", "restore", "photos", "--as", c.name, "--dry-run")
-		a.Refuses(c.exit, hint, "task", "restore", "photos", "--as", c.name)
-		b.Refuses(c.exit, hint, "replica", "restore", "photos", "--as", c.name)
-		b.Refuses(c.exit, hint, "replica", "promote", "photos", "--as", c.name, "--yes")
+		a.Refuses(c.exit, hint, "restore", "photos", "--as", c.name, "--dry-run")
+		a.Refuses(c.exit, hint, "restore", "photos", "--as", c.name)
+		b.Refuses(c.exit, hint, "restore", "photos", "--as", c.name)
+		b.Refuses(c.exit, hint, "failover", "photos", "--as", c.name, "--yes")
 		if page := restoreInBrowser(c.name); !strings.Contains(page, c.free) {
 			t.Errorf("the form does not suggest %s:\n%s", c.free, page)
 		}
-		out, err := b.System.Shell(b.Binary + " replica restore photos --from /mnt2/tank --as '/mnt2/tank/" + c.name + "'")
+		out, err := b.System.Shell(b.Binary + " restore photos --from /mnt2/tank --as '/mnt2/tank/" + c.name + "'")
 		if err == nil || !strings.Contains(out, "--as /mnt2/tank/"+c.free) {
 			t.Errorf("the restore of %s without the daemon: %v\n%s", c.name, err, out)
 		}
-		pasteCommands(b, "sudo mountpoint", b.Must("replica", "restore", "photos", "--as", c.free))
+		pasteCommands(b, "sudo mountpoint", b.Must("restore", "photos", "--as", c.free))
 		wantServed(b, c.free, "photos 1")
 	}
 	inShell(a, "umount /mnt2/photos && btrfs subvolume delete /mnt2/tank/photos && btrfs subvolume create /mnt2/main/photos")
-	const exit = "task restore photos-nas-b --as photos-2"
+	const exit = "restore photos-nas-b --as photos-2"
 	if _, stderr, _ := a.Run("recover", "photos", "--yes"); !strings.Contains(stderr, exit) {
 		t.Fatalf("the recovery does not offer %q:\n%s", exit, stderr)
 	}
@@ -286,9 +286,9 @@ func TestRockstor_LaterFailovers(t *testing.T) {
 
 	b.Must("handover", "--all", "--to", "nas-a")
 	inShell(b, "btrfs subvolume create /mnt2/main/photos-2")
-	_, refusal, _ = b.Run("task", "takeback", "photos-nas-a")
+	_, refusal, _ = b.Run("handover", "--undo")
 	pasteCommands(b, "sudo mv", refusal)
-	b.Must("task", "takeback", "photos-nas-a")
+	b.Must("handover", "--undo")
 	restartRockstor(b)
 }
 
@@ -301,7 +301,7 @@ func TestRockstor_HintsMountTheLiveShare(t *testing.T) {
 	wantServed(a, "photos", "photos 1")
 	a.Must("sync")
 
-	a.Must("task", "restore", "photos", "--as", "restored")
+	a.Must("restore", "photos", "--as", "restored")
 	a.System.AddVisibleSnapshot("photos", "daily")
 	a.InPool("mv photos photos-old; mv restored photos")
 	a.Stamp("2", "photos")
@@ -362,7 +362,7 @@ func wantContinued(a *lab.Appliance, targets []*lab.Appliance) {
 		}
 	}
 	for _, target := range targets {
-		target.Must("replica", "restore", "photos", "--as", "check")
+		target.Must("restore", "photos", "--as", "check")
 		lab.WantDigest(a.T, target.Name, target.Pool.Path()+"/check", lab.DigestOf(a.T, a.Pool.Path()+"/photos"))
 	}
 }
@@ -383,7 +383,7 @@ func TestRockstor_RestoredPartsDoNotLookAlike(t *testing.T) {
 	a, targets := rockstorWithParts(t, "photos/raw", "photos/raw/raw", "photos/data")
 	a.InPool("btrfs subvolume snapshot photos/data appdata")
 	for _, name := range []string{"first", "second", "third"} {
-		a.Must("task", "restore", "photos-nas-c", "--as", name)
+		a.Must("restore", "photos-nas-c", "--as", name)
 	}
 	restartRockstor(a)
 	for _, share := range []string{"second", "first"} {

@@ -77,13 +77,11 @@ func TestStatus_NamesAShareAsItIsCalledOnItsStandIn(t *testing.T) {
 		a.Grant(b)
 		a.Crash()
 		time.Sleep(time.Minute)
-		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "docs@nas-a", As: "docs-2"})
+		_, err := b.TakeOverAs("docs", "docs-2")
 		b.Check(err)
 		b.Write("docs-2", map[string]string{"later": "work"})
 		a.Start()
 		time.Sleep(time.Minute)
-		_, err = b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "docs@nas-a", EverySeconds: 300})
-		b.Check(err)
 		a.Cluster.Advance(11 * time.Minute)
 		const handover, failback = "on nas-b: sudo btrmesh handover docs-2 --to nas-a", "sudo btrmesh failback docs-2 --from nas-b"
 		wantCauseHints(a, "share.taken_over", "to fail back, first "+handover, "then: "+failback,
@@ -115,7 +113,7 @@ func TestStatus_IgnoresAFailedBackShareThatARestoreReplaced(t *testing.T) {
 		a.Succeeds(a.TryFailback(b))
 		a.Cluster.Advance(6 * time.Minute)
 
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", As: "restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "docs-nas-b", As: "restored"}))
 		a.Check(a.Fake.RenameShare("docs", "old"))
 		a.Check(a.Fake.RenameShare("restored", "docs"))
 		a.Cluster.Advance(11 * time.Minute)

@@ -230,18 +230,14 @@ func TestFailback_ContinuesTheReplicaOfARenamedShare(t *testing.T) {
 		a.Move("photos", "pictures")
 		a.Cluster.Advance(6 * time.Minute)
 		a.MustHandOver("photos-nas-b")
-		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", As: "pictures"})
-		b.Check(err)
-		reversed, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
+		_, err := b.TakeOverAs("photos@nas-a", "pictures")
 		b.Check(err)
 		b.Write("pictures/raw", map[string]string{"two": "written on nas-b"})
 		time.Sleep(time.Minute)
-		b.MustHandOver(reversed.Task.Name)
+		_, err = b.HandOver(a.Name, "pictures")
+		b.Check(err)
 
-		a.Move("pictures", "pictures.old")
-		a.Promote("pictures@nas-b")
-		_, err = a.ReverseReplica(a.Ctx(), control.ReverseReplica{Replica: "pictures@nas-b", EverySeconds: 300})
-		a.Check(err)
+		a.Succeeds(a.TryFailback(b))
 		a.Cluster.Advance(6 * time.Minute)
 
 		a.WantTasks("photos-nas-b photos-raw-nas-b")
@@ -261,7 +257,7 @@ func TestStatus_LeadsFromAnEmptyPoolToTheFailback(t *testing.T) {
 		a.Start()
 		a.ReplaceDisk()
 		for range 3 {
-			if hints := slices.Concat(a.HintsWith("task restore"), a.HintsWith("btrmesh recover")); len(hints) > 0 {
+			if hints := slices.Concat(a.HintsWith("restore"), a.HintsWith("btrmesh recover")); len(hints) > 0 {
 				a.T.Errorf("the shares are live on nas-b, but the hints are %q", hints)
 			}
 			time.Sleep(10 * time.Second)

@@ -29,7 +29,7 @@ func TestManual_ConvertFolder(t *testing.T) {
 	lab.MustRun(t, "rm", filepath.Join(tank, "photos/scans/beach.jpg"))
 	r.A.Must("sync")
 	r.A.Must("status", "--check")
-	r.B.Must("replica", "restore", "music@nas-a", "--as", "music")
+	r.B.Must("restore", "music@nas-a", "--as", "music")
 	wantPhoto(r, r.B, "music", "first")
 	r.A.Must("restore", "photos/scans/beach.jpg") // only a snapshot from before the conversion has it
 	wantPhoto(r, r.A, "photos/scans", "first")

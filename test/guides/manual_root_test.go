@@ -46,7 +46,7 @@ func wantHealthy(r *lab.Reader, source *lab.Appliance, content string) {
 	r.T.Helper()
 	r.Write(source, content)
 	source.Must("task", "run", "photos-nas-b", "--wait")
-	r.B.Must("replica", "restore", "photos@"+source.Name, "--as", "check")
+	r.B.Must("restore", "photos@"+source.Name, "--as", "check")
 	wantTree(r, r.B, "check", content)
 	deleteTree(r, r.B, "check")
 	if replicas := lab.Items[control.Replica](r.B, "replica", "list"); len(replicas) != 1+len(r.Parts) {
@@ -102,6 +102,7 @@ func TestManual_Restoring(t *testing.T) {
 	r.Follow("reference/restoring.md", "Restore from the backup disk alone")
 	wantTree(r, r.B, "rescued", "second")
 	wantPhoto(r, r.B, "by-hand", "second")
+	r.Follow("reference/restoring.md", "Verify the copies")
 	r.Follow("reference/restoring.md", "Verify a replica")
 	r.Follow("reference/restoring.md", "Repair a replica")
 }
@@ -141,16 +142,16 @@ func TestManual_Failover(t *testing.T) {
 // made from snapshots.
 //
 //test:full
-func TestPromote_NoticeDeletesOldShare(t *testing.T) {
+func TestFailoverAs_NoticeDeletesOldShare(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t, "raw/2026")
 	r.A.Must("pool", "allow", "tank", "nas-b")
 	for range 2 {
-		r.A.Must("task", "handover", "photos-nas-b")
-		r.B.Must("replica", "promote", "photos@nas-a", "--reverse-every", "5m", "--yes")
-		r.B.Must("task", "handover", "photos-nas-a")
+		r.A.Must("handover", "photos", "--to", "nas-b")
+		r.B.Must("failover", "photos@nas-a", "--as", "photos", "--yes")
+		r.B.Must("handover", "photos", "--to", "nas-a")
 		lab.MustRun(t, "mv", filepath.Join(r.A.Pool.Path(), "photos"), filepath.Join(r.A.Pool.Path(), "photos.old"))
-		r.A.Must("replica", "promote", "photos@nas-b", "--reverse-every", "5m", "--yes")
+		r.A.Must("failover", "photos@nas-b", "--as", "photos", "--yes")
 		r.A.Must("task", "run", "photos-nas-b", "--wait")
 		r.Reconcile()
 		lab.MustRun(t, "bash", "-c", `sudo() { "$@"; }; `+deleteHint(r, r.A))

@@ -253,6 +253,6 @@ func TestGuide_USBPools(t *testing.T) {
 	unmount(a, usb1)
 	lab.WantShares("safe safe", a)
 	a.Kill(syscall.SIGKILL)
-	a.Must("replica", "restore", "photos@nas-a", "--from-disk", usb2, "--as", filepath.Join(a.Pool.Path(), "check"))
+	a.Must("restore", "photos@nas-a", "--from-disk", usb2, "--as", filepath.Join(a.Pool.Path(), "check"))
 	wantTree(r, a, "check", "second")
 }

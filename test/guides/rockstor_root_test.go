@@ -116,7 +116,7 @@ func TestRockstor_MoveAndReturn(t *testing.T) {
 
 	const forgets = "Rockstor forgets photos once it is read-only"
 	wantRockstorWarning(b, forgets, "failover", "--all", "--from", "nas-a", "--undo")
-	wantRockstorWarning(b, forgets, "task", "handover", "photos-nas-a")
+	wantRockstorWarning(b, forgets, "handover", "photos", "--to", "nas-a")
 	wantListing(b, "@home photos", "photos/raw")
 	b.Proceeds(forgets, "handover", "--all", "--to", "nas-a")
 	wantListing(b, "", "")

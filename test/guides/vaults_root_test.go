@@ -78,7 +78,7 @@ func TestManual_Vaults(t *testing.T) {
 	r.Follow("reference/vaults.md", "Add a vault on a disk")
 	r.Write(r.A, "second")
 	r.A.Must("sync")
-	r.A.Must("replica", "verify", "photos@nas-a", "--deep")
+	r.A.Must("verify", "photos@nas-a", "--deep")
 	r.A.Must("vault", "check", "usb", "--read-data")
 	r.A.Must("vault", "prune", "usb")
 	lab.WantShares("safe safe", r.A, r.B)

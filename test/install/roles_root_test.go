@@ -48,7 +48,7 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 		admins:  {problem.ExitOK, problem.ExitOK, problem.ExitNotAllowed},
 		readers: {problem.ExitNotAllowed, problem.ExitNotAllowed, problem.ExitNotAllowed},
 	} {
-		restore := func(to string) int { return exitCode(gid, "file", "restore", "photos/file", "--overwrite", "--to", to) }
+		restore := func(to string) int { return exitCode(gid, "restore", "photos/file", "--overwrite", "--to", to) }
 		if got := [3]int{exitCode(gid, "file", "ls", "photos"), restore(share), restore(a.Dir)}; got != want {
 			t.Errorf("group %d: listing, and restoring inside and outside the pool exit with %v, want %v", gid, got, want)
 		}

@@ -28,7 +28,7 @@ func TestService_HandoverWaitsForWriter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	handover := exec.CommandContext(t.Context(), lab.Program(t), "--socket", a.Socket(), "task", "handover", task)
+	handover := exec.CommandContext(t.Context(), lab.Program(t), "--socket", a.Socket(), "handover", "photos", "--to", b.Name)
 	if err := handover.Start(); err != nil {
 		t.Fatal(err)
 	}

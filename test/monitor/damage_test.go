@@ -15,7 +15,7 @@ import (
 func TestDamage_FailsAQuickVerification(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
 		b.DamageReplica("one")
-		end := b.Verify(control.VerifyReplica{})
+		end := b.VerifyOne(control.Verify{})
 		if end.Error == nil || end.Error.Code != problem.CodeReplicaDamaged || !slices.Contains(end.Error.Facts, "one") {
 			f.T.Errorf("the verification ended with %+v", end.Error)
 		}
@@ -39,7 +39,7 @@ func TestDamage_OutlivesTheDatabaseAndTheMarkedSnapshot(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		meshtest.WantProtection("no_copy", a, b)
 
-		if end := b.Verify(control.VerifyReplica{Deep: true}); end.Error != nil {
+		if end := b.VerifyOne(control.Verify{Deep: true}); end.Error != nil {
 			b.T.Fatal(end.Error)
 		}
 		a.EditEachMinute(4, 4)
@@ -105,7 +105,7 @@ func TestDamage_HidesFileNamesFromReadOnlyClients(t *testing.T) {
 		a.Trigger(task, false)
 		b.DamageReplica("secret-name")
 		for role, wantName := range map[control.Access]bool{control.Read: false, control.Change: true} {
-			answer := b.Request(role, "POST", "/v1/replicas/photos@nas-a/verify", "{}").Body.String()
+			answer := b.Request(role, "POST", "/v1/verify", "{}").Body.String()
 			if !strings.Contains(answer, problem.CodeReplicaDamaged) || strings.Contains(answer, "secret-name") != wantName {
 				f.T.Errorf("role %v gets %s", role, answer)
 			}

@@ -38,7 +38,7 @@ func TestGuard_SlowAttackWarnsUntilAcknowledged(t *testing.T) {
 			b.Restart()
 			a.Rewrite(i, i+5, "encrypted")
 		}
-		_, err := b.AcknowledgeReplica(b.Ctx(), control.AcknowledgeReplica{Replica: "docs@nas-a", Dry: control.Dry{DryRun: true}})
+		_, err := b.Acknowledge(b.Ctx(), control.Acknowledge{Shares: []string{"docs@nas-a"}, Dry: control.Dry{DryRun: true}})
 		b.Check(err)
 		wantGuarded(b, a, 100)
 		a.WantCondition("guard.mass_change", true)
@@ -46,9 +46,9 @@ func TestGuard_SlowAttackWarnsUntilAcknowledged(t *testing.T) {
 		b.WantReplicaOf(a, "docs")
 		meshtest.WantProtection("mass_change", a, b)
 		a.WantCondition("share.mass_change", false) // one problem raises one alert
-		a.Browse().WantText("/tasks/docs-nas-b?do=restore-task", "(before a mass change)")
+		a.Browse().WantText("/tasks/docs-nas-b?do=restore", "(before a mass change)")
 
-		_, err = b.AcknowledgeReplica(b.Ctx(), control.AcknowledgeReplica{Replica: "docs@nas-a"})
+		_, err = b.Acknowledge(b.Ctx(), control.Acknowledge{Shares: []string{"docs@nas-a"}})
 		b.Check(err)
 		a.Rewrite(0, 1, "edited")
 		a.WantCondition("guard.mass_change", false)
@@ -284,7 +284,7 @@ func TestAcknowledge_OneHintEndsTheAlarmsAtTheEndOfARelay(t *testing.T) {
 		}
 		for _, share := range shares {
 			got := slices.DeleteFunc(hints(), func(hint string) bool { return strings.Contains(hint, "--routine") })
-			beginsWell := strings.Contains(got[0], "snapshot diff") && strings.Contains(got[1], "replica restore")
+			beginsWell := strings.Contains(got[0], "snapshot diff") && strings.Contains(got[1], "restore")
 			if !beginsWell || slices.Index(got, acknowledgeAll) != len(got)-1 {
 				t.Errorf("before the rollback of %s the hints are %q, want the changes, restores and then %q", share, got, acknowledgeAll)
 			}
@@ -313,7 +313,7 @@ func TestGuard_RestoredShareRaisesAnAlarmOnlyIfItLacksThePinnedFiles(t *testing.
 				a.Write("docs", meshtest.NumberedFiles(0, 50, "encrypted"))
 				a.Cluster.Advance(11 * time.Minute)
 
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", Snapshot: good, As: "restored"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: "docs-nas-b", At: good, As: "restored"}))
 				a.Write("restored", meshtest.NumberedFiles(0, 50, content))
 				a.Move("docs", "docs.old")
 				a.Move("restored", "docs")
@@ -336,7 +336,7 @@ func TestGuard_SwapWithARestoredShareReversesTheAlarm(t *testing.T) {
 		good := a.Shown("docs-nas-b").Base
 		a.Write("docs", meshtest.NumberedFiles(0, 50, "encrypted"))
 		a.Cluster.Advance(11 * time.Minute)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", Snapshot: good, As: "restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "docs-nas-b", At: good, As: "restored"}))
 		a.Move("docs", "docs.old")
 		a.Move("restored", "docs")
 		a.Write("docs", map[string]string{"work": "new"})
@@ -362,7 +362,7 @@ func TestGuard_SwapReversesTheAlarmOfANestedSubvolume(t *testing.T) {
 		a.Write("docs/scans", meshtest.NumberedFiles(0, 50, "encrypted"))
 		a.Cluster.Advance(11 * time.Minute)
 		a.WantMention("--before-alarm")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "docs-nas-b", Snapshot: good, As: "restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "docs-nas-b", At: good, As: "restored"}))
 		a.Move("docs", "docs.old")
 		a.Move("restored", "docs")
 		a.Write("docs/scans", map[string]string{"work": "new"})

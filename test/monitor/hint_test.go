@@ -38,9 +38,9 @@ func TestHints_LeadFromALostApplianceToRecover(t *testing.T) {
 		const failover = "sudo btrmesh failover --all --from nas-a"
 		const forget = "if it will not return and you do not need its shares: sudo btrmesh appliance remove nas-a"
 		wantHints(b, "sudo btrmesh appliance replace nas-a  #", "then, on the successor: sudo btrmesh recover", failover, forget)
-		plan, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", Dry: control.Dry{DryRun: true}})
-		if err != nil || !plan.SourceRemoved {
-			t.Errorf("promotion: %+v, %v; want a removed source", plan, err)
+		plan, err := b.TakeOver(control.TakeOver{All: true, From: "nas-a", Dry: control.Dry{DryRun: true}})
+		if err != nil || len(plan.Shares) == 0 || len(plan.Shares[0].Targets) > 0 {
+			t.Errorf("failover: %+v, %v; want no task to the removed source", plan, err)
 		}
 
 		_, err = next.RenameAppliance(next.Ctx(), control.RenameAppliance{Name: lost.Name})
@@ -90,7 +90,7 @@ func TestHints_UseNamesThatAreFree(t *testing.T) {
 		for _, name := range []string{"docs", "docs-2", "docs.old"} {
 			b.NewShare(name, nil)
 		}
-		_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "docs@nas-a", As: "docs"})
+		_, err := b.TryRestore(control.RestoreShare{Share: "docs@nas-a", As: "docs"})
 		meshtest.WantCode(t, err, problem.CodeShareExists)
 		text := problem.AsError(err).Text()
 		if !strings.Contains(text, "mv -T /fake/tank/docs /fake/tank/docs.old-2\n") || !strings.Contains(text, "--as docs-3\n") {
@@ -109,7 +109,7 @@ func TestHints_NameFromDiskForAnotherAppliancesReadOnlyDisk(t *testing.T) {
 		time.Sleep(time.Minute)
 		const list = "sudo btrmesh replica list --from-disk /fake/tank"
 		_, adoptErr := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
-		_, restoreErr := a.RestoreReplica(a.Ctx(), control.RestoreReplica{Replica: "docs@nas-b", As: "docs"})
+		_, restoreErr := a.TryRestore(control.RestoreShare{Share: "docs@nas-b", As: "docs"})
 		for _, err := range []error{adoptErr, restoreErr} {
 			if err == nil || !slices.Contains(problem.AsError(err).Hints.Strings(), list) {
 				t.Errorf("error %+v lacks the hint %q", err, list)
@@ -149,16 +149,16 @@ func TestTask_AdvisesNoTaskForContainerLayers(t *testing.T) {
 	})
 }
 
-func TestPromote_KnowsOfACompletedHandover(t *testing.T) {
+func TestFailover_KnowsOfACompletedHandover(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		req := control.PromoteReplica{Replica: "docs@nas-a", Dry: control.Dry{DryRun: true}}
-		before, err := b.PromoteReplica(b.Ctx(), req)
+		req := control.TakeOver{Shares: []string{"docs@nas-a"}, Dry: control.Dry{DryRun: true}}
+		before, err := b.TakeOver(req)
 		b.Check(err)
 		a.MustHandOver("docs-nas-b")
-		after, err := b.PromoteReplica(b.Ctx(), req)
+		after, err := b.TakeOver(req)
 		b.Check(err)
-		if before.HandedOver || !after.HandedOver {
-			t.Errorf("handed over: %t before and %t after the handover", before.HandedOver, after.HandedOver)
+		if len(before.Warnings) == 0 || len(after.Warnings) > 0 {
+			t.Errorf("it warns %q before and %q after the handover", before.Warnings, after.Warnings)
 		}
 	})
 }

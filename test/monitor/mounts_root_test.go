@@ -111,7 +111,7 @@ func TestMountInsideShare_SkippedIsNotExcluded(t *testing.T) {
 	a, _, share := lab.TwoPaired(t)
 	a.Must("protect")
 	a.Must("sync")
-	a.Must("task", "restore", "photos", "--as", "photos/restored")
+	a.Must("restore", "photos", "--as", "photos/restored")
 	a.Must("protect")
 	bind(t, share+"/restored", share+"/work")
 	a.Must("sync")
@@ -184,7 +184,7 @@ func TestReplacedShare_WarnsWhileMountedOrChanged(t *testing.T) {
 	bind(t, share, export)
 	a.Must("protect")
 	a.Must("sync")
-	a.Must("task", "restore", "photos", "--as", "photos-restored")
+	a.Must("restore", "photos", "--as", "photos-restored")
 	a.InPool("mv photos photos-old; mv photos-restored photos")
 	a.Must("sync")
 	offersDeletion := func() bool { return strings.Contains(a.Must("status", "--json"), "subvolume delete") }

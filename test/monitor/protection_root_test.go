@@ -67,16 +67,11 @@ func TestProtection_NestedSubvolume(t *testing.T) {
 	lab.WantShares("safe", a, b)
 	lab.MustRun(t, "btrfs", "subvolume", "create", share+"/raw")
 	lab.WantShares("incomplete", a, b)
-	for _, attempt := range []string{"first", "repeated"} {
-		out := a.Must("task", "handover", "photos-nas-b")
-		if strings.Contains(out, "has a complete copy") || !strings.Contains(out, "omits") {
-			t.Errorf("the %s handover printed:\n%s", attempt, out)
-		}
-	}
+	a.Must("handover", "photos", "--to", "nas-b") // it gives the new subvolume a task
 	lab.MustRun(t, "mv", share, share+"-renamed")
-	a.Must("task", "takeback", "photos-nas-b")
+	a.Must("handover", "--undo")
 	lab.Fill(t, share+"-renamed", "writable", 1<<20)
-	a.Must("task", "add", "photos-renamed/raw", "--to", "nas-b", "--pool", "tank", "--every", "1d")
+	a.RunAll()
 	lab.WantShares("safe safe", a, b)
 }
 

@@ -47,9 +47,9 @@ func TestProtection_ReplicaDeletedWhileDisabled(t *testing.T) {
 func TestProtection_DamagedReplica(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		b.Volume.CorruptReads(meshtest.Overwrite("one"))
-		b.Verify(control.VerifyReplica{Deep: true})
+		b.VerifyOne(control.Verify{Deep: true})
 		meshtest.WantProtection("no_copy", a, b)
-		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		_, err := b.TakeOverAs("photos@nas-a", "")
 		meshtest.WantError(f.T, err, problem.CodeSnapshotDamaged, "damaged: one", "--skip-damaged")
 	})
 }
@@ -109,9 +109,11 @@ func TestProtection_PromotedOnTwoTargets(t *testing.T) {
 		a.MustHandOver(tasks[0])
 		b.Promote("photos@nas-a")
 		meshtest.WantProtection("no_copy", a, b, c)
-		if warning := c.Promote("photos@nas-a").Warning; !strings.Contains(warning, "already promoted on nas-b") {
-			f.T.Errorf("the second promotion warns %q", warning)
+		plan, err := c.TakeOver(control.TakeOver{Shares: []string{"photos"}, Dry: control.Dry{DryRun: true}})
+		if warning := meshtest.WarningsOf(plan); !strings.Contains(warning, "already promoted on nas-b") {
+			f.T.Errorf("the second failover warns %q, %v", warning, err)
 		}
+		c.Promote("photos@nas-a")
 		meshtest.WantProtection("split split", a, b, c)
 	})
 }
@@ -170,7 +172,7 @@ func TestRetention_UnrelatedShareKeepsEarlierHistory(t *testing.T) {
 		if n := len(b.Committed(a, "photos")); n != 2 {
 			f.T.Errorf("the replica has %d snapshots, want one of each share", n)
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, Snapshot: old, As: "old"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, At: old, As: "old"}))
 		a.WantFile("old", "one", "1")
 	})
 }
@@ -179,12 +181,16 @@ func TestReplica_SameNameInTwoPools(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		a.Write("photos", map[string]string{"one": "newer"})
 		a.AddToSecondPool(b)
-		_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "x"})
+		b.Check(b.RestoreAs(control.RestoreShare{Share: "photos", As: "best"}))
+		if shares, err := b.Shares(b.Ctx(), control.Where{}); err != nil || len(shares) != 1 || shares[0].Pool != "usb" {
+			f.T.Errorf("the restore made %+v, %v; want a share in the pool with the newer snapshot", shares, err)
+		}
+		_, err := b.LocateSnapshot(b.Ctx(), control.LocateSnapshot{Replica: "photos@nas-a"})
 		meshtest.WantCode(f.T, err, problem.CodeAmbiguous)
 		if choices := problem.AsError(err).Facts; !slices.Equal(choices, []string{"photos@nas-a:tank", "photos@nas-a:usb"}) {
 			f.T.Errorf("the choices are %q", choices)
 		}
-		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a:tank", As: "x"})
+		_, err = b.TryRestore(control.RestoreShare{Share: "photos@nas-a:tank", As: "x"})
 		b.Check(err)
 		b.WantFile("x", "one", "1")
 		b.WantReceived("photos@nas-a:usb", "1 full ok")
@@ -207,7 +213,7 @@ func TestWait_ShowsTheFailureOfTheOtherSide(t *testing.T) {
 		a.ReplaceDisk()
 		b.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO, Every: true})
 		start := time.Now()
-		err := a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"})
+		err := a.RestoreAs(control.RestoreShare{Share: task, As: "photos"})
 		if err == nil || !strings.Contains(err.Error(), syscall.EIO.Error()) || time.Since(start) > 5*time.Second {
 			f.T.Errorf("the restore ended after %s of virtual time with %v", time.Since(start), err)
 		}
@@ -217,7 +223,7 @@ func TestWait_ShowsTheFailureOfTheOtherSide(t *testing.T) {
 func TestProtection_ResentReplicaIsUnverifiedAndLogged(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		verified := func() bool { return !b.Overview().Receive[0].VerifiedAt.IsZero() }
-		b.Verify(control.VerifyReplica{Deep: true})
+		b.VerifyOne(control.Verify{Deep: true})
 		a.Trigger(task, false)
 		time.Sleep(5 * time.Second)
 		if !verified() {

@@ -48,7 +48,7 @@ func TestGuard_HintsRestoreTheShareAfterAnAttack(t *testing.T) {
 		}
 		args := pasteLast(a, hints[1].String())
 		lab.MustRun(t, "bash", "-ec", `test $(grep -rl good "$0" | wc -l) = 40`, filepath.Join(a.Pool.Path(), args[len(args)-1]))
-		out := a.Must("file", "restore", "photos/docs/1", "--to", filepath.Join(a.Pool.Path(), "one"), "--json")
+		out := a.Must("restore", "photos/docs/1", "--to", filepath.Join(a.Pool.Path(), "one"), "--json")
 		if !strings.Contains(out, "use --at 2") {
 			t.Errorf("%s restores the ruined version without a warning: %s", a.Name, out)
 		}
@@ -84,7 +84,7 @@ func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 				t.Errorf("want two files and one full piece: %s", out)
 			}
 			lab.MustRun(t, "diff", "-r", f.Share, f.B.Newest("nas-a", "photos"))
-			damaged := lab.Items[control.ReplicaSnapshot](f.B, "replica", "snapshots", "photos@nas-a")[1].Name
+			damaged := lab.Items[control.Snapshot](f.B, "snapshot", "list", "photos@nas-a")[1].Name
 			if out := f.B.Must("snapshot", "delete", "photos@nas-a", "--before", "latest", "--dry-run", "--json"); !strings.Contains(out, damaged) {
 				t.Errorf("--before ignores the damaged original %s: %s", damaged, out)
 			}
@@ -93,13 +93,13 @@ func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 			f.Commit(`rm -r nested`)
 			lab.WantEqual(f.A, f.B, "photos-nas-b", "photos")
 			var problems []string
-			for _, snap := range lab.Items[control.ReplicaSnapshot](f.B, "replica", "snapshots", "photos@nas-a") {
-				problems = append(problems, snap.Problem)
+			for _, snap := range lab.Items[control.Snapshot](f.B, "snapshot", "list", "photos@nas-a") {
+				problems = append(problems, snap.Copies[0].Problem)
 			}
 			if got := strings.Join(problems, "|"); got != c.problems {
 				t.Errorf("problems, newest first: %q, want %q", got, c.problems)
 			}
-			restore := []string{"replica", "restore", "photos@nas-a", "--snapshot", older, "--as", "x", "--allow-missing"}
+			restore := []string{"restore", "photos@nas-a", "--at", older, "--as", "x", "--allow-missing"}
 			f.B.Refuses(problem.ExitFailure, "damaged: "+c.named+"\n  damaged: tool", restore...)
 		})
 	}
@@ -131,7 +131,7 @@ func TestRepair_SourceDamageHintsRestoreTheFile(t *testing.T) {
 	_, hints, _ := f.B.Run("replica", "repair", "photos@nas-a")
 	pasteLast(f.A, hints)
 	f.Commit(`true`)
-	f.B.Must("replica", "verify", "photos@nas-a", "--deep")
+	f.B.Must("verify", "photos@nas-a", "--deep")
 
 	f.Shell(`seq 2 99999 >file`)
 	btrfstest.CorruptAt(t, f.A.Pool, file, 0)

@@ -35,7 +35,7 @@ func replacePhotos(a *meshtest.Member) {
 }
 
 const (
-	restorePhotos = "sudo btrmesh task restore photos-nas-b --as photos-restored"
+	restorePhotos = "sudo btrmesh restore photos-nas-b --as photos-restored"
 	swapPhotos    = "sudo mv -T /fake/tank/photos /fake/tank/photos-new && sudo mv -T /fake/tank/photos-restored /fake/tank/photos"
 	keepNewPhotos = "sudo btrmesh task run photos-nas-b --full  # to replicate the new share instead"
 	mergePhotos   = "sudo cp -a --reflink=auto --backup=numbered /fake/tank/photos-new /fake/tank/photos" + mergeComment
@@ -55,7 +55,7 @@ func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
 			a.T.Errorf("%q restores a part into the new share", hints)
 		}
 
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos-restored"}))
 		settle()
 		want := []string{swapPhotos + swapComment, "then: " + mergePhotos, keepNewPhotos}
 		wantCause(a, "replaced", want...)
@@ -77,13 +77,13 @@ func TestStatus_LeadsFromAReplacedShareToHealth(t *testing.T) {
 //test:full
 func TestStatus_PutsNoOutdatedCopyInPlace(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos-restored"}))
 		a.NewShare("photos-new", nil)
 		a.Write("photos", map[string]string{"one": "better"})
 		settle()
 		replacePhotos(a)
 		a.WantFirstHint(restorePhotos + "-2")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos-restored-2"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos-restored-2"}))
 		a.WantFirstHint("/photos /fake/tank/photos-new-2 && sudo mv -T /fake/tank/photos-restored-2 /fake/tank/photos")
 		a.WantFile("photos-restored-2", "one", "better")
 	})
@@ -93,7 +93,7 @@ func TestStatus_OffersToArchiveADeletedShareLast(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.DeleteShares("photos/raw", "photos")
 		settle()
-		wantCause(a, "deleted", "sudo btrmesh task restore photos-nas-b --as photos",
+		wantCause(a, "deleted", "sudo btrmesh restore photos-nas-b --as photos",
 			"sudo btrmesh task archive photos-nas-b && sudo btrmesh task archive photos-raw-nas-b"+
 				"  # if you deleted or moved it on purpose; the copies stay")
 		for _, name := range []string{"photos-nas-b", "photos-raw-nas-b"} {
@@ -121,7 +121,7 @@ func deletePhotosWithSnapshots(a *meshtest.Member) {
 //test:full
 func TestStatus_OffersToArchiveAShareDeletedWithItsSnapshots(t *testing.T) {
 	hints := []string{
-		"sudo btrmesh recover", "sudo btrmesh task restore photos-nas-b --as photos",
+		"sudo btrmesh recover", "sudo btrmesh restore photos-nas-b --as photos",
 		"sudo btrmesh task archive photos-nas-b && sudo btrmesh task archive photos-raw-nas-b" +
 			"  # if you deleted or moved it on purpose; the copies stay",
 	}
@@ -175,7 +175,7 @@ func TestStatus_SuggestsRecoverUntilAllSharesAreBack(t *testing.T) {
 				a.MustRecover(control.RecoveryScope{Shares: []string{"docs"}})
 				begin(a)
 				settle()
-				const restore = "sudo btrmesh task restore photos-nas-b --as photos"
+				const restore = "sudo btrmesh restore photos-nas-b --as photos"
 				const forget = "sudo btrmesh pool forget tank  # archives the tasks of its former disk; the copies stay"
 				want := []string{"sudo btrmesh recover", restore, "if it will not return: " + forget}
 				wantCause(a, "not been recovered", want...)
@@ -272,6 +272,6 @@ func TestStatus_SuggestsTheFailbackOfAMissingShareAfterItsHandover(t *testing.T)
 		settle()
 		a.DeleteShares("photos/raw", "photos")
 		settle()
-		a.WantFirstHint("sudo btrmesh task restore photos-nas-b --as photos")
+		a.WantFirstHint("sudo btrmesh restore photos-nas-b --as photos")
 	})
 }

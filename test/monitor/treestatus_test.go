@@ -34,7 +34,7 @@ func TestStatus_SaysThatACopyIsDamaged(t *testing.T) {
 		a.MustEditPolicy(control.SetPolicy{Copies: 2})
 		f.Advance(6 * time.Minute)
 		rotPart(b, "/raw/2026")
-		b.Verify(control.VerifyReplica{Replica: "photos/raw/2026@nas-a", Deep: true})
+		b.VerifyOne(control.Verify{Share: "photos/raw/2026@nas-a", Deep: true})
 		time.Sleep(time.Minute)
 		if got := a.ProtectionOf("photos/raw/2026").Reason; !strings.Contains(got, "the copy on nas-b is damaged") {
 			f.T.Errorf("the reason is %q", got)
@@ -51,11 +51,11 @@ func TestFailback_ReportsResumedTaskAndReadOnlyOldShare(t *testing.T) {
 		a.Grant(b)
 		a.MustHandOver("photos-nas-b")
 		reverse := func(m *meshtest.Member, replica string, wantResumed bool) {
+			before := len(m.Recorded().Tasks)
 			m.Promote(replica)
-			made, err := m.ReverseReplica(m.Ctx(), control.ReverseReplica{Replica: replica, EverySeconds: 300})
-			m.Check(err)
-			if made.Resumed != wantResumed {
-				f.T.Errorf("%s is resumed: %t, want %t", made.Task.Name, made.Resumed, wantResumed)
+			made := m.FailOver(replica)
+			if isResumed := len(m.Recorded().Tasks) == before; isResumed != wantResumed {
+				f.T.Errorf("%s is resumed: %t, want %t", made.Name, isResumed, wantResumed)
 			}
 		}
 		reverse(b, "photos@nas-a", false)
@@ -91,7 +91,7 @@ func TestSnapshotCreate_IncludesNestedSubvolumes(t *testing.T) {
 					a.Check(err)
 					a.Write("photos/raw/2026", map[string]string{"new": "later"})
 					time.Sleep(21 * time.Minute)
-					a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: made.Snapshots[0], As: "copy"}))
+					a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: made.Snapshots[0], As: "copy"}))
 					a.WantFile("copy/raw/2026", "new", "wanted")
 				})
 			})

@@ -24,18 +24,19 @@ func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
 	}
 	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.Must("task", "run", "photos-nas-b", "--wait")
-	out := b.Must("replica", "verify", "photos@nas-a")
-	if !strings.Contains(out, "1 of 1 snapshots: read-only, UUIDs as recorded") {
+	out := b.Must("verify", "photos@nas-a")
+	if !strings.Contains(out, "1 of 1 snapshots are as they were received") {
 		t.Errorf("verify printed: %s", out)
 	}
-	if out := b.Must("replica", "verify", "photos@nas-a", "--deep"); !strings.Contains(out, "equals the source") {
+	if out := b.Must("verify", "photos@nas-a", "--deep"); !strings.Contains(out, "equals the source") {
 		t.Errorf("verify --deep printed: %s", out)
 	}
 	btrfstest.Corrupt(t, b.Pool, []byte("on the disk of the target "))
-	b.Refuses(1, "there: cannot be read on the target", "replica", "verify", "photos@nas-a", "--deep")
-	b.Refuses(1, "on this appliance", "replica", "verify", "photos@nas-a", "--deep")
+	b.Refuses(1, "there: cannot be read on the target", "verify", "photos@nas-a", "--deep")
+	b.Refuses(1, "in pool tank on nas-b", "verify", "photos@nas-a", "--deep")
+	a.Refuses(1, "there: cannot be read on the target", "verify", "photos")
 	btrfstest.Corrupt(t, a.Pool, []byte("on the disk of the source "))
-	b.Refuses(1, "here: cannot be read on the source", "replica", "verify", "photos@nas-a", "--deep")
+	b.Refuses(1, "here: cannot be read on the source", "verify", "photos@nas-a", "--deep")
 	if out, _, code := b.Run("status", "--check"); code != 11 ||
 		!strings.Contains(out, "photos@nas-a on nas-b:tank is damaged") {
 		t.Errorf("status: exit %d: %s", code, out)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -42,9 +43,9 @@ func TestVerifyTree_NamesDamagedPart(t *testing.T) {
 			meshtest.WithTree(t, byPolicy, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
 				const part = "photos/raw/2026@nas-a"
 				rotPart(b, "/raw/2026")
-				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true}), problem.CodeReplicaDamaged, part)
-				b.WantEnd(b.Verify(control.VerifyReplica{}), problem.CodeReplicaDamaged, part)
-				b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodeReplicaDamaged, part)
+				b.WantEnd(b.VerifyOne(control.Verify{Deep: true}), problem.CodeReplicaDamaged, part)
+				b.WantEnd(b.VerifyOne(control.Verify{}), problem.CodeReplicaDamaged, part)
+				b.WantEnd(b.RehearseRestore("photos@nas-a"), problem.CodeReplicaDamaged, part)
 				b.WantEnd(repair(b, control.RepairReplica{Replica: "photos@nas-a"}), problem.CodeReplicaDamaged, part)
 			})
 		})
@@ -54,7 +55,7 @@ func TestVerifyTree_NamesDamagedPart(t *testing.T) {
 func TestVerifyTree_ContinuesAfterDamage(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
 		b.Volume.CorruptReads(meshtest.Overwrite("version"))
-		end := b.Verify(control.VerifyReplica{Deep: true})
+		end := b.VerifyOne(control.Verify{Deep: true})
 		b.WantEnd(end, problem.CodeReplicaDamaged, "photos@nas-a", "photos/raw@nas-a", "photos/raw/2026@nas-a")
 	})
 }
@@ -67,24 +68,22 @@ func TestVerifyTree_NamesMissingPart(t *testing.T) {
 		time.Sleep(time.Minute)
 		_, err = b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos/raw/2026@nas-a"})
 		b.Check(err)
-		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy"})
+		_, err = b.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "copy"})
 		meshtest.WantCode(b.T, err, problem.CodePartMissing)
-		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodePartMissing, "raw/2026")
-		if end := b.Verify(control.VerifyReplica{}); end.Error != nil || len(end.Verified.Nested) != 1 {
+		b.WantEnd(b.RehearseRestore("photos@nas-a"), problem.CodePartMissing, "raw/2026")
+		if end := b.VerifyOne(control.Verify{}); end.Error != nil || len(end.Verified.Nested) != 1 {
 			b.T.Errorf("the replicas that exist were verified with %+v, %+v", end.Verified, end.Error)
 		}
-		for want, scope := range []control.VerifyScope{{NoNested: true}, {AllowMissing: true}} {
-			end := b.Verify(control.VerifyReplica{Deep: true, Restored: true, VerifyScope: scope})
-			if end.Error != nil || len(end.Verified.Nested) != want {
-				b.T.Errorf("with %+v, it ended with %+v, %+v", scope, end.Verified, end.Error)
-			}
+		end, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", Test: true, Tolerance: fileapi.Tolerance{AllowMissing: true}})
+		if err != nil || len(end.Verified.Nested) != 1 {
+			b.T.Errorf("with --allow-missing, the test ended with %+v, %v", end.Verified, err)
 		}
 	})
 }
 
 func TestVerifyTree_ReadsEachPartOnce(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, _, b, _ *meshtest.Member) {
-		end := b.Verify(control.VerifyReplica{Deep: true, Restored: true})
+		end := b.RehearseRestore("photos@nas-a")
 		if want := int64(len("1" + "/raw1" + "/raw/20261")); end.Error != nil || end.Verified.ReadBytes != want {
 			f.T.Fatalf("the test ended with %+v, %+v; want %d bytes read", end.Verified, end.Error, want)
 		}
@@ -111,9 +110,11 @@ func TestVerifyTree_ScheduleReadsEachPartOnce(t *testing.T) {
 func TestVerifyTree_CancelStopsTheCurrentPart(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		a.Volume.CorruptReads(func(string) error { time.Sleep(10 * time.Second); return nil })
-		b.Check(b.VerifyReplica(b.Ctx(), control.VerifyReplica{Replica: "photos@nas-a", Deep: true}, nil))
+		ended := make(chan control.Operation)
+		go func() { ended <- b.VerifyOne(control.Verify{Deep: true}) }()
 		time.Sleep(15 * time.Second)
-		b.WantEnd(b.Verify(control.VerifyReplica{Cancel: true}), problem.CodeRunCancelled)
+		b.VerifyOne(control.Verify{Cancel: true})
+		b.WantEnd(<-ended, problem.CodeRunCancelled)
 		if running := b.Operations(); len(running) > 0 {
 			f.T.Errorf("still running: %+v", running)
 		}

@@ -96,7 +96,7 @@ func TestWhole_DisablingItsTaskAcceptsAPart(t *testing.T) {
 				time.Sleep(2 * time.Minute)
 				a.WantShare("photos", "safe", 1)
 
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: outer, As: "restored"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: outer, As: "restored"}))
 				files, err := a.Fake.Files("restored/raw")
 				if err != nil || (files["negative"] == "1") != hasCopy {
 					a.T.Errorf("raw came back as %v, %v", files, err)

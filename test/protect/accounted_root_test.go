@@ -90,7 +90,7 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 		want         fate
 	}{
 		{
-			kind: "restored copy", name: "rescue", command: []string{"task", "restore", "photos", "--as", "rescue"},
+			kind: "restored copy", name: "rescue", command: []string{"restore", "photos", "--as", "rescue"},
 			undo: "drop rescue", want: named,
 		},
 		{
@@ -135,7 +135,7 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 		a.InPool(shellHelpers + c.script + "\nsync -f .")
 		if c.want == copied {
 			a.Must("sync")
-			b.Must("replica", "restore", c.name+"@nas-a", "--as", "check")
+			b.Must("restore", c.name+"@nas-a", "--as", "check")
 			b.WantInPool("check/file", "own")
 			b.InPool("btrfs subvolume delete check")
 		} else {
@@ -183,7 +183,7 @@ func TestPolicyForAllShares_NamesTheSystemAndAPromotedShare(t *testing.T) {
 	b.Kill(syscall.SIGTERM)
 	report := reporter(t, a)
 	a.Must("protect", "--to", "nas-b:tank", "--yes")
-	a.Must("replica", "promote", "music@nas-b", "--yes")
+	a.Must("failover", "music@nas-b", "--yes")
 	for _, name := range []string{"operating system", "keys of btrmesh", "music"} {
 		wantNamed(t, a, report, name, true, "--to", "nas-b:tank")
 	}
@@ -220,7 +220,7 @@ func pasteHint(a *lab.Appliance, hint string) {
 //test:full
 func TestByProduct_WarnsOncePeopleWorkInIt(t *testing.T) {
 	t.Parallel()
-	restore := func(a *lab.Appliance) { a.Must("task", "restore", "photos", "--as", "kept") }
+	restore := func(a *lab.Appliance) { a.Must("restore", "photos", "--as", "kept") }
 	retireOriginal := func(a *lab.Appliance) {
 		a.InPool("btrfs subvolume delete photos")
 		a.Must("task", "archive", "photos")
@@ -275,7 +275,7 @@ func TestByProduct_ExclusionEndsTheWarningForGood(t *testing.T) {
 	a, _, _ := lab.TwoPaired(t)
 	a.Must("protect")
 	a.Must("sync")
-	a.Must("task", "restore", "photos", "--as", "trial")
+	a.Must("restore", "photos", "--as", "trial")
 	a.Must("protect")
 	a.InPool("echo work > trial/file")
 	pasteHint(a, wantUnsaved(t, a, true)[2])

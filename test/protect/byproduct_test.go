@@ -30,7 +30,7 @@ func TestPolicy_RollbackWorksAtAnyPace(t *testing.T) {
 				good := meshtest.SpoilTree(a)
 				steps := map[string]func(){
 					"restore": func() {
-						a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: good, As: "photos-restored"}))
+						a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: good, As: "photos-restored"}))
 					},
 					"pause":  func() { f.Advance(11 * time.Minute) },
 					"aside":  func() { a.Move("photos", "photos-old") },
@@ -73,7 +73,7 @@ func TestPolicy_RollbackLeavesNewerNestedSubvolumeBehind(t *testing.T) {
 		good := meshtest.SpoilTree(a)
 		a.NewShare("photos/later", map[string]string{"three": "3"})
 		time.Sleep(time.Minute)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: good, As: "photos-restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: good, As: "photos-restored"}))
 		a.Move("photos", "photos-old")
 		a.Move("photos-restored", "photos")
 		a.Cluster.Advance(6 * time.Minute)
@@ -91,7 +91,7 @@ func TestTask_StaysWithRenamedShareThatIsInUse(t *testing.T) {
 		a.Cluster.Advance(6 * time.Minute)
 		a.Write("pictures", map[string]string{"one": "newer"})
 		a.Cluster.Advance(6 * time.Minute)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos"}))
 		a.Write("pictures", map[string]string{"one": "newest"})
 		a.Write("pictures/raw", map[string]string{"two": "newest"})
 		a.Cluster.Advance(6 * time.Minute)
@@ -113,7 +113,7 @@ func TestPolicy_FailbackWorksAtAnyPace(t *testing.T) {
 				time.Sleep(pause)
 				b.WantTasks("")
 				b.WantMention("failover photos --from nas-a")
-				_, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
+				_, err := b.TakeOverAs("photos@nas-a", "")
 				b.Check(err)
 				time.Sleep(pause)
 				b.MustHandOver("photos-nas-a")
@@ -122,7 +122,7 @@ func TestPolicy_FailbackWorksAtAnyPace(t *testing.T) {
 				time.Sleep(pause)
 				a.Promote("photos@nas-b")
 				time.Sleep(pause)
-				_, err = a.ReverseReplica(a.Ctx(), control.ReverseReplica{Replica: "photos@nas-b", EverySeconds: 300})
+				_, err = a.TakeOverAs("photos@nas-b", "")
 				a.Check(err)
 				a.Write("photos", map[string]string{"one": "back home"})
 				a.Cluster.Advance(11 * time.Minute)
@@ -163,7 +163,7 @@ func TestPolicy_KeepsRestoredCopyOnRequest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "copy"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "copy"}))
 				time.Sleep(time.Minute)
 				b.WantReplicas("photos photos/raw")
 				a.WantMention("--share tank:copy")

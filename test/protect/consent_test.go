@@ -176,7 +176,7 @@ func TestPolicy_RestoreForAPeerIsNoConsent(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.MustDeleteSnapshots()
 		a.Volume.Slow(16 << 10) // the restore outlasts a reconciliation
-		c.Check(c.RestoreFromTask(control.RestoreTask{Task: name, As: "again"}))
+		c.Check(c.RestoreAs(control.RestoreShare{Share: name, As: "again"}))
 		if a.ApplianceDetails(c).Trusted {
 			f.T.Error("nas-a trusts nas-c")
 		}

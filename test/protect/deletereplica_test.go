@@ -53,14 +53,10 @@ func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
 		if _, err := a.AllowPool(a.Ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"}); err != nil {
-			t.Fatal(err)
-		}
+		b.Promote("photos@nas-a")
 		_, err := b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos@nas-a"})
 		meshtest.WantCode(t, err, problem.CodeReplicaNeeded)
-		if _, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{
-			Replica: "photos@nas-a", EverySeconds: 60,
-		}); err != nil {
+		if _, err := b.TakeOverAs("photos@nas-a", ""); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
@@ -73,12 +69,12 @@ func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
 	})
 }
 
-func TestReplicaSnapshots_ReportsAbsentPool(t *testing.T) {
+func TestSnapshotList_ReportsAbsentPool(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)
 		b.Volume.Unmount(errors.New("the disk is pulled"))
 		time.Sleep(20 * time.Second)
-		_, err := b.ReplicaSnapshots(b.Ctx(), control.SnapshotsRequest{Replica: "photos@nas-a"})
+		_, err := b.Snapshots(b.Ctx(), control.ListSnapshots{Share: "photos@nas-a"})
 		meshtest.WantCode(f.T, err, problem.CodePoolAbsent)
 		b.Volume.Unmount(nil)
 		time.Sleep(20 * time.Second)
@@ -104,7 +100,7 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 					})
 					meshtest.WantCode(f.T, err, problem.CodeUsage)
 				}
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}))
 				a.WantFile("photos", "one", "1")
 			})
 		})
@@ -119,7 +115,7 @@ func TestRelease_AllowedWhenTargetConfirmsCopy(t *testing.T) {
 		if left := a.SnapshotsOf(); len(left) != 0 {
 			f.T.Errorf("snapshots were kept: %+v", left)
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}))
 		a.WantFile("photos", "one", "1")
 	})
 }

@@ -81,7 +81,7 @@ func TestProtect_PlainDiskGetsAVault(t *testing.T) {
 		}
 		a.WantSynced()
 		meshtest.WantProtection("safe safe", a)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "check"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", As: "check"}))
 		a.WantFile("check", "note", "first")
 	})
 }
@@ -273,7 +273,7 @@ func TestStatus_SuggestsAMountedDiskForARestoredCopy(t *testing.T) {
 		add.EverySeconds = 3600
 		_, err := a.AddTask(a.Ctx(), add)
 		a.Check(err)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb1", As: "copy"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb1", As: "copy"}))
 		time.Sleep(2 * time.Minute)
 		if hints := a.HintsWith("policy add copy-kept"); len(hints) != 1 || !strings.HasSuffix(hints[0], "--away 1h --to nas-a:usb1") {
 			a.T.Errorf("the hints are %q", a.HintsWith(""))

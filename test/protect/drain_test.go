@@ -169,7 +169,7 @@ func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 		if len(purge.Losses) == 0 {
 			f.T.Error("a purge names no loss")
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}))
 		a.WantFile("photos", "newer", "2")
 	})
 }

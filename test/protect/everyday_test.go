@@ -182,7 +182,7 @@ func TestShareName_SelectsTaskAndReplica(t *testing.T) {
 		if got := a.Shown("photos").Name; got != "offsite" {
 			f.T.Errorf("photos selects task %s", got)
 		}
-		_, err := b.ReplicaSnapshots(b.Ctx(), control.SnapshotsRequest{Replica: "photos"})
+		_, err := b.Snapshots(b.Ctx(), control.ListSnapshots{Share: "photos"})
 		b.Check(err)
 
 		a.Add("photos", f.Nodes[2], 3600)
@@ -191,7 +191,7 @@ func TestShareName_SelectsTaskAndReplica(t *testing.T) {
 		if got := problem.AsError(err).Args["tasks"]; got != "offsite\nphotos-nas-c" {
 			f.T.Errorf("tasks: %q", got)
 		}
-		a.Check(a.RestoreTask(a.Ctx(), control.RestoreTask{Task: "photos", As: "back"}, func(o control.Operation) error {
+		a.Check(a.RestoreShare(a.Ctx(), control.RestoreShare{Share: "photos", As: "back"}, func(o control.Operation) error {
 			if o.Error != nil {
 				return o.Error
 			}

@@ -86,7 +86,7 @@ func TestSeeding_FirstRunAfterTheDiskIsIncremental(t *testing.T) {
 }
 
 //test:full
-func TestPromote_ReportsLostInodeFlags(t *testing.T) {
+func TestFailover_ReportsLostInodeFlags(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	a.Must("task", "add", "photos", "--to", "nas-b", "--every", "1h")
 	a.RunAll()
@@ -94,11 +94,11 @@ func TestPromote_ReportsLostInodeFlags(t *testing.T) {
 	lab.MustRun(t, "chattr", "+C", share+"/disk.img")
 	a.RunAll()
 	b.Eventually(time.Minute, "the flag is reported", func() bool {
-		return strings.Contains(b.Must("replica", "promote", "photos@nas-a", "--dry-run"), "+C")
+		return strings.Contains(b.Must("failover", "photos@nas-a", "--dry-run"), "+C")
 	})
 	a.Kill(syscall.SIGKILL)
-	for _, command := range [][]string{{"restore", "--as", "copy"}, {"promote", "--yes"}} {
-		if out := b.Must(slices.Concat([]string{"replica"}, command, []string{"photos@nas-a"})...); !strings.Contains(out, "+C") {
+	for _, command := range [][]string{{"restore", "--as", "copy"}, {"failover", "--yes"}} {
+		if out := b.Must(append(command, "photos@nas-a")...); !strings.Contains(out, "+C") {
 			t.Error(out)
 		}
 	}

@@ -28,7 +28,7 @@ func wantAllDrafts(a, holder *meshtest.Member, share string) {
 		a.WantSynced(share)
 		time.Sleep(time.Second)
 	}
-	kept, err := holder.ReplicaSnapshots(a.Ctx(), control.SnapshotsRequest{Replica: "docs@nas-a"})
+	kept, err := holder.Snapshots(a.Ctx(), control.ListSnapshots{Share: "docs@nas-a"})
 	if err != nil || len(kept) != 33 {
 		a.T.Errorf("the replica has %d snapshots, want 33: %v", len(kept), err)
 	}

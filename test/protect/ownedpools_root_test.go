@@ -133,5 +133,5 @@ func TestVerify_CompressionPropertyOnPoolWithoutChecksums(t *testing.T) {
 		}
 	}
 	a.Must("task", "run", task, "--wait")
-	b.Must("replica", "verify", "music@nas-a", "--deep")
+	b.Must("verify", "music@nas-a", "--deep")
 }

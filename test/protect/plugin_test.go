@@ -32,7 +32,7 @@ func remount(a *meshtest.Member, disk *meshtest.PlainDisk) {
 
 func wantNoteInVault(a *meshtest.Member, as, note string) {
 	a.T.Helper()
-	a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: as}))
+	a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", As: as}))
 	a.WantFile(as, "note", note)
 }
 

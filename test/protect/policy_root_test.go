@@ -40,7 +40,7 @@ func TestPolicy_KeepsTwoCopiesOfATree(t *testing.T) {
 		return len(lab.Items[control.Replica](d, "replica", "list")) == 4
 	})
 	l.WaitForPolicy(a, 4)
-	d.Must("replica", "restore", "photos@nas-a", "--as", "restored")
+	d.Must("restore", "photos@nas-a", "--as", "restored")
 	d.WantSameTree("restored", a)
 }
 
@@ -61,21 +61,21 @@ func TestSet_StaysWholeThroughRetentionRestoreAndHandover(t *testing.T) {
 		}
 		return ""
 	})
-	a.Must("task", "restore", "photos-nas-b", "--as", "local")
+	a.Must("restore", "photos-nas-b", "--as", "local")
 	a.WantSameTree("local", a)
-	a.Must("task", "restore", "photos-nas-b", "--snapshot", first, "--as", "fetched")
+	a.Must("restore", "photos-nas-b", "--at", first, "--as", "fetched")
 	if got := lab.ReadText(t, a.Pool.Path()+"/fetched/raw/2026/version"); got != lab.Tree[2]+" 1" {
 		t.Errorf("the old tree has %q", got)
 	}
 
 	a.Stamp("final", lab.Tree[1:]...)
-	a.Must("task", "handover", "photos-nas-b")
+	a.Must("handover", "photos", "--to", "nas-b")
 	a.Must("pool", "allow", "tank", "nas-b")
-	b.Must("replica", "promote", "photos@nas-a", "--reverse-every", "1h", "--yes")
+	b.Must("failover", "photos", "--yes")
 	b.WantSameTree("photos", a)
 	b.Stamp("moved", lab.Tree...)
 	b.RunAll()
-	a.Must("replica", "restore", "photos@nas-b", "--as", "back")
+	a.Must("restore", "photos@nas-b", "--as", "back")
 	a.WantSameTree("back", b)
 }
 
@@ -104,8 +104,8 @@ func TestRecover_RebuildsATree(t *testing.T) {
 	c.RunAll()
 	wantOnlyIncrements(c)
 	lab.WantShares("safe safe safe", b, c)
-	b.Must("replica", "verify", "photos@nas-c", "--deep")
-	b.Must("replica", "restore", "photos@nas-c", "--as", "again")
+	b.Must("verify", "photos@nas-c", "--deep")
+	b.Must("restore", "photos@nas-c", "--as", "again")
 	b.WantSameTree("again", c)
 }
 
@@ -121,7 +121,7 @@ func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
 			t.Errorf("find: %s", out)
 		}
 		to := holder.Pool.Path() + "/copy"
-		holder.Must("file", "restore", share, "--to", to)
+		holder.Must("restore", share, "--to", to)
 		lab.MustRun(t, "diff", "-r", to, a.Pool.Path()+"/photos")
 	}
 
@@ -132,8 +132,8 @@ func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
 	if got := lab.Items[control.Replica](b, "replica", "list", "--from-disk", disk); len(got) != len(lab.Tree) {
 		t.Errorf("replicas on the disk: %+v", got)
 	}
-	name := lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a", "--from-disk", disk)[0].Name
-	restore := []string{"replica", "restore", "photos@nas-a", "--snapshot", name, "--from-disk", disk, "--as", a.Pool.Path() + "/rescued"}
+	name := lab.Items[control.Snapshot](b, "snapshot", "list", "photos@nas-a", "--from-disk", disk)[0].Name
+	restore := []string{"restore", "photos@nas-a", "--at", name, "--from-disk", disk, "--as", a.Pool.Path() + "/rescued"}
 	b.Must(restore...)
 	a.WantSameTree("rescued", a)
 	b.Refuses(problem.ExitConflict, "exists", restore...)
@@ -147,7 +147,7 @@ func TestSet_RestoreFromDiskNamesSubvolumeWithoutReplica(t *testing.T) {
 	b.Kill(syscall.SIGTERM)
 	disk := b.Pool.Path()
 	lab.MustRun(t, "mv", disk+"/.btrmesh/replicas/nas-a/photos%2Fraw%2F2026", disk+"/lost")
-	restore := []string{"replica", "restore", "photos@nas-a", "--from-disk", disk, "--as", disk + "/rescued"}
+	restore := []string{"restore", "photos@nas-a", "--from-disk", disk, "--as", disk + "/rescued"}
 	b.Refuses(problem.ExitFailure, "missing: raw/2026", restore...)
 	out := b.Must(append(restore, "--allow-missing", "--json")...)
 	if !strings.Contains(out, "raw/2026 is left empty") || strings.Contains(out, "raw is left") {

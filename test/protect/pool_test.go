@@ -69,7 +69,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		a.Volume = meshtest.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)
-		restore := "sudo btrmesh task restore " + tasks[0] + " --as 'my photos'"
+		restore := "sudo btrmesh restore " + tasks[0] + " --as 'my photos'"
 		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
 		if err != nil ||
 			!slices.ContainsFunc(plan.Plan.Facts, func(fact control.Fact) bool {
@@ -84,7 +84,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		if gone := a.Shown(tasks[0]); len(gone.Hints) == 0 || gone.Hints[0].String() != restore {
 			t.Errorf("without its share the task is %+v", gone)
 		}
-		if err := a.RestoreFromTask(control.RestoreTask{Task: tasks[0], As: "my photos"}); err != nil {
+		if err := a.RestoreAs(control.RestoreShare{Share: tasks[0], As: "my photos"}); err != nil {
 			t.Fatal(err)
 		}
 		a.Write("my photos", map[string]string{"new": "one"})
@@ -141,7 +141,7 @@ func TestAdoptPool_SuggestsOneRestoreForAShareWithItsParts(t *testing.T) {
 			hints = append(hints, cause.Hints.Strings()...)
 		}
 		for _, shown := range []string{fmt.Sprint(plan.Plan.Facts), fmt.Sprint(hints)} {
-			if !strings.Contains(shown, "task restore photos-nas-b --as photos") || strings.Contains(shown, "--as photos/raw") {
+			if !strings.Contains(shown, "restore photos-nas-b --as photos") || strings.Contains(shown, "--as photos/raw") {
 				a.T.Errorf("want only the restore of photos: %s", shown)
 			}
 		}

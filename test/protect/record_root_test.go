@@ -43,10 +43,10 @@ func TestFullPool_PinsAndAlarmsCanBeRemoved(t *testing.T) {
 	pinned := alarmed()
 
 	b.FillUp("other data")
-	b.Must("replica", "acknowledge", "photos@nas-a")
+	b.Must("acknowledge", "photos@nas-a")
 	b.Must("snapshot", "unpin", "photos@nas-a", pinned)
 	b.Must("snapshot", "delete", "photos@nas-a", pinned, "--yes")
-	if left := lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a"); len(left) != 1 || left[0].Name == pinned {
+	if left := lab.Items[control.Snapshot](b, "snapshot", "list", "photos@nas-a"); len(left) != 1 || left[0].Name == pinned {
 		t.Errorf("the snapshots are %+v", left)
 	}
 }
@@ -59,17 +59,17 @@ func TestRollback_UnchangedShareIsNotSentAgain(t *testing.T) {
 	lab.Fill(t, share, "kept", 1<<20)
 	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.Must("task", "run", "photos-nas-b", "--wait")
-	old := lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a")[0].Name
+	old := lab.Items[control.Snapshot](b, "snapshot", "list", "photos@nas-a")[0].Name
 	lab.Fill(t, share, "unwanted", 1<<20)
 	a.Must("task", "run", "photos-nas-b", "--wait")
 
-	a.Must("task", "restore", "photos-nas-b", "--snapshot", old, "--as", "photos-restored")
+	a.Must("restore", "photos-nas-b", "--at", old, "--as", "photos-restored")
 	lab.MustRun(t, "mv", share, share+"-old")
 	lab.MustRun(t, "mv", share+"-restored", share)
 	for range 4 {
 		a.Must("task", "run", "photos-nas-b", "--wait")
 	}
-	if snapshots := lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a"); len(snapshots) != 3 {
+	if snapshots := lab.Items[control.Snapshot](b, "snapshot", "list", "photos@nas-a"); len(snapshots) != 3 {
 		t.Errorf("the replica has %d snapshots, want 3", len(snapshots))
 	}
 }
@@ -85,7 +85,7 @@ func TestSourceDamage_EndsOnceTheFileIsRestored(t *testing.T) {
 	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.Must("task", "run", "photos-nas-b", "--wait")
 	btrfstest.Corrupt(t, a.Pool, marker)
-	b.Run("replica", "verify", "photos@nas-a", "--deep")
+	b.Run("verify", "photos@nas-a", "--deep")
 	lab.WantShares("source_damaged", a)
 	status := func() control.Status {
 		answer, err := control.Call(t.Context(), a.Client, control.RouteStatus, control.StatusRequest{})
@@ -95,13 +95,13 @@ func TestSourceDamage_EndsOnceTheFileIsRestored(t *testing.T) {
 		return answer.Value
 	}
 	mentionsVerify := func(c control.Condition) bool {
-		return strings.Contains(strings.Join(c.Hints.Strings(), "\n"), "replica verify")
+		return strings.Contains(strings.Join(c.Hints.Strings(), "\n"), "verify")
 	}
 	if warnings := status().Warnings; !slices.ContainsFunc(warnings, mentionsVerify) {
 		t.Errorf("no hint leads to the damaged files: %+v", warnings)
 	}
 
-	a.Must("file", "restore", "photos/file", "--overwrite")
+	a.Must("restore", "photos/file", "--overwrite")
 	a.Must("task", "run", "photos-nas-b", "--wait")
 	a.Eventually(3*time.Minute, "another verification", func() bool { return status().Protection[0].State == "safe" })
 	if got, err := os.ReadFile(filepath.Join(share, "file")); err != nil || !bytes.Equal(got, content) {

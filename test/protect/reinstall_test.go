@@ -276,7 +276,7 @@ func TestRecover_VaultWithTheNameOfARemovedOne(t *testing.T) {
 		time.Sleep(time.Second) // in virtual time, the recovery's own run could otherwise have the timestamp of the write
 		a.Write("photos", map[string]string{"note": "second"})
 		a.WantSynced()
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-" + a.Name, As: "check"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-" + a.Name, As: "check"}))
 		a.WantFile("check", "note", "second")
 	})
 }

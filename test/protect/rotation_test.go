@@ -228,7 +228,7 @@ func TestRotation_RestoresWhileDiskIsAway(t *testing.T) {
 			r.A.WantSynced()
 			r.Advance(6 * time.Minute)
 		}
-		r.A.Check(r.A.RestoreFromTask(control.RestoreTask{Task: "photos-usb1", As: "newest"}))
+		r.A.Check(r.A.RestoreAs(control.RestoreShare{Share: "photos-usb1", As: "newest"}))
 		r.A.WantFile("newest", "note", "worst")
 		r.A.RollBack("photos", good)
 		r.A.WantFile("photos", "note", "good")

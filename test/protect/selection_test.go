@@ -212,7 +212,7 @@ func TestExclusion_SurvivesARollback(t *testing.T) {
 		a.RollBack("private", "latest")
 		a.Move("private", "old")
 		time.Sleep(time.Minute)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "private-usb", As: "private"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "private-usb", As: "private"}))
 		a.Cluster.Advance(2 * time.Hour)
 		b.WantReplicas("photos")
 	})

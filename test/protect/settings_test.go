@@ -107,8 +107,11 @@ func TestFailback_BeforeSourceNoticesPromotion(t *testing.T) {
 		time.Sleep(time.Second)
 		b.MustHandOver(b.FailOver("photos@nas-a").Name)
 		a.Check(a.Fake.RenameShare("photos", "photos.old"))
-		if resumed := a.FailOver("photos@nas-b"); resumed.Name != task {
-			f.T.Errorf("the task after the failback is %s, want %s", resumed.Name, task)
+		_, err := a.TakeOverAs("photos@nas-b", "photos")
+		a.Check(err)
+		time.Sleep(time.Minute)
+		if all, err := a.Tasks(a.Ctx(), control.TasksRequest{Enabled: true}); err != nil || len(all) != 1 || all[0].Name != task {
+			f.T.Errorf("the tasks after the failback are %+v (%v), want %s", all, err, task)
 		}
 		b.WantReplicaOf(a, "photos")
 	})

@@ -44,7 +44,7 @@ func TestSpace_EstimatesMatchTheSpaceThatIsFreed(t *testing.T) {
 		a.Must("sync")
 		switch i {
 		case 0: // a restored share keeps this snapshot's data
-			b.Must("replica", "restore", "photos@nas-a", "--as", "restored")
+			b.Must("restore", "photos@nas-a", "--as", "restored")
 		case 1:
 			b.Must("snapshot", "pin", "photos@nas-a", "latest")
 		}
@@ -110,7 +110,7 @@ func TestPurge_RemovesEverythingButTheShares(t *testing.T) {
 		a.Stamp(fmt.Sprint(i), lab.Tree...)
 		a.Must("sync")
 	}
-	b.Must("replica", "restore", "photos@nas-a", "--as", "restored")
+	b.Must("restore", "photos@nas-a", "--as", "restored")
 	b.Must("snapshot", "pin", "photos@nas-a", "latest", "--note", "taxes")
 	if out := b.Must("purge", "--dry-run"); !strings.Contains(out, "is pinned: taxes") || strings.Contains(out, "unknown") {
 		t.Errorf("the dry run printed:\n%s", out)
@@ -165,6 +165,6 @@ func TestPurge_RemovesEverythingButTheShares(t *testing.T) {
 	b.Must("pool", "allow", "tank", "nas-a")
 	a.Must("policy", "add", "again", "--all", "--to", "nas-b", "--every", "5m")
 	a.Must("sync")
-	b.Must("replica", "restore", "photos@nas-a", "--as", "again")
+	b.Must("restore", "photos@nas-a", "--as", "again")
 	b.WantSameTree("again", a)
 }

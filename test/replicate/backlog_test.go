@@ -97,7 +97,7 @@ func TestLocalOnly_KeepsHistoryButIsNeverSafe(t *testing.T) {
 		if st := a.Overview(); st.Verdict.Text != "nothing is replicated yet" || len(st.Verdict.WithoutTask) != 1 || st.Exit() != 0 {
 			f.T.Errorf("verdict %+v, warnings %+v", st.Verdict, st.Warnings)
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, Snapshot: "150s ago", As: "old"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, At: "150s ago", As: "old"}))
 		a.WantFile("old", "diary", "4")
 	})
 }
@@ -130,7 +130,7 @@ func TestSet_SendsAPartThatWasSnapshottedDuringItsOwnRun(t *testing.T) {
 
 		newest := b.NewestName(a, "photos")
 		a.ReplaceDisk()
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: newest, As: "then"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: newest, As: "then"}))
 		a.WantFile("then", "outer", "2")
 		a.WantFile("then/raw", "one", "2")
 	})

@@ -137,8 +137,8 @@ func TestDisableTask_KeepsOnlyCopy(t *testing.T) {
 		if err != nil || len(left) != 1 {
 			t.Fatalf("snapshots are %+v, %v", left, err)
 		}
-		err = a.RestoreTask(a.Ctx(), control.RestoreTask{
-			Task: task, Snapshot: left[0].Name, As: "photos",
+		err = a.RestoreShare(a.Ctx(), control.RestoreShare{
+			Share: task, At: left[0].Name, As: "photos",
 		}, func(control.Operation) error { return nil })
 		if files, readErr := a.Fake.Files("photos"); err != nil || readErr != nil || files["one"] != "1" {
 			t.Errorf("restored files = %v, %v, %v", files, err, readErr)

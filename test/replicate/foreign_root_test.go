@@ -92,7 +92,7 @@ func TestFirstRun_AlarmsAboutLossSinceSnapshotOfAnotherTool(t *testing.T) {
 			a.WantInPool("photos/raw/file", "new")
 			a.Must("sync")
 			b.Must("acknowledge", "--from", "nas-a")
-			b.Must("replica", "verify", "photos@nas-a", "--deep")
+			b.Must("verify", "photos@nas-a", "--deep")
 			a.Eventually(lab.Patience, "the share is safe", func() bool {
 				_, _, code := a.Run("status", "--check")
 				return code == 0

@@ -38,11 +38,11 @@ func TestRun_RecreatedShareOffersRestoreFirst(t *testing.T) {
 				lose(a)
 				a.NewShare("photos", nil)
 				a.Trigger(task, false)
-				want := "sudo btrmesh task restore photos-nas-b --as photos-restored"
+				want := "sudo btrmesh restore photos-nas-b --as photos-restored"
 				if hints := a.Shown(task).Hints; len(hints) == 0 || hints[0].String() != want {
 					f.T.Errorf("hints are %q, want %q first", hints, want)
 				}
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-restored"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "photos-restored"}))
 				a.Trigger(task, false)
 				b.WantFile(b.NewestPath("photos@nas-a"), "one", "1")
 
@@ -68,7 +68,7 @@ func TestTakeBack_FindsRenamedShare(t *testing.T) {
 				}
 				_, err := a.Conflicts(a.Ctx(), control.TaskRequest{Task: task})
 				a.Check(err)
-				_, err = a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
+				_, err = a.UndoHandover()
 				a.Check(err)
 				a.Write("archive", map[string]string{"one": "writable"})
 				a.Trigger(task, false)

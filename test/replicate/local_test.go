@@ -61,7 +61,7 @@ func TestLocalTarget_RestoresSnapshot(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		old := a.SnapshotsOf()[0].Name
 		a.Churn("photos", 5)
-		if err := a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {
+		if err := a.RestoreAs(control.RestoreShare{Share: task, As: "photos-then", At: old}); err != nil {
 			f.T.Fatal(err)
 		}
 		if files, err := a.Fake.Files("photos-then"); err != nil || len(files) != 1 {

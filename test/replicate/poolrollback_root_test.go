@@ -80,7 +80,7 @@ func TestPoolRollback_ReplicationRecovers(t *testing.T) {
 				t.Fatalf("%d full runs and %d snapshots (%v), want %d and %d", fullRuns, len(held), err, c.fullRuns, c.snapshots)
 			}
 			lab.MustRun(t, "diff", "-r", share, filepath.Join(b.Mount, ".btrmesh/replicas/nas-a/photos/latest"))
-			b.Must("replica", "verify", "photos@nas-a")
+			b.Must("verify", "photos@nas-a")
 		})
 	}
 }

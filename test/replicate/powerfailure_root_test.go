@@ -54,11 +54,11 @@ func TestPowerFailure_EarlierSnapshotDoesNotStandInForReplayedWrites(t *testing.
 	snapshot := filepath.Base(filepath.Dir(b.Newest("nas-a", "photos")))
 
 	btrfstest.Corrupt(t, b.Pool, marker)
-	if out, _, code := b.Run("replica", "verify", "photos@nas-a", "--deep"); code == 0 {
+	if out, _, code := b.Run("verify", "photos@nas-a", "--deep"); code == 0 {
 		t.Fatalf("the verification found no damage:\n%s", out)
 	}
 	a.Kill(syscall.SIGTERM)
-	out, diag, code := b.Run("replica", "restore", "photos@nas-a", "--snapshot", snapshot, "--as", "restored")
+	out, diag, code := b.Run("restore", "photos@nas-a", "--at", snapshot, "--as", "restored")
 	if code == 0 || !strings.Contains(diag, "damaged") {
 		t.Errorf("no intact copy has the file, but the restore exits with %d:\n%s%s", code, out, diag)
 	}

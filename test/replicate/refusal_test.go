@@ -49,7 +49,7 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 func TestRun_SendsReplacementShareWithoutNewWrites(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		time.Sleep(5 * time.Second)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "new"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "new"}))
 		a.Write("new", map[string]string{"only-here": "x"})
 		a.Write("photos", map[string]string{"two": "changed"})
 		a.Trigger(task, false)

@@ -125,7 +125,7 @@ func TestRelatives_TakeTheSpaceOfTheSource(t *testing.T) {
 			lab.Fill(t, a.Pool.Path()+"/c2", "later", 1<<20)
 			a.Must("task", "run", "c2-nas-b", "--wait")
 			lab.WantEqual(a, b, "c2-nas-b", "c2")
-			b.Must("replica", "verify", "c2@nas-a", "--deep")
+			b.Must("verify", "c2@nas-a", "--deep")
 		})
 	}
 }

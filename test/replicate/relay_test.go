@@ -120,7 +120,7 @@ func TestRelay_FullRunReplacesCopyThatWasMadeWritable(t *testing.T) {
 		if got := b.Shown(relay.Name); got.State != control.StateOK {
 			f.T.Errorf("the relay is %s: %s", got.State, got.Reason)
 		}
-		_, err := c.RestoreReplica(c.Ctx(), control.RestoreReplica{Replica: replica, As: "copy"})
+		_, err := c.TryRestore(control.RestoreShare{Share: replica, As: "copy"})
 		c.Check(err)
 		c.WantFile("copy", "one", "1")
 

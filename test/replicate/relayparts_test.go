@@ -27,7 +27,7 @@ func wantRelaying(m *meshtest.Member, want ...string) {
 
 func restoreRelayed(m *meshtest.Member, as string) {
 	m.T.Helper()
-	_, err := m.RestoreReplica(m.Ctx(), control.RestoreReplica{Replica: "photos@nas-a@nas-b", As: as})
+	_, err := m.TryRestore(control.RestoreShare{Share: "photos@nas-a@nas-b", As: as})
 	m.Check(err)
 }
 

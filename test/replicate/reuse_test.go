@@ -32,7 +32,7 @@ func TestReuse_NewAndSlowerPlaceGetsTheExistingTree(t *testing.T) {
 					a.Trigger("photos-nas-b", false)
 					time.Sleep(time.Minute)
 				}
-				_, err := c.RestoreReplica(c.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy"})
+				_, err := c.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "copy"})
 				c.Check(err)
 				c.WantTree("copy", "later")
 			})
@@ -79,7 +79,7 @@ func TestReuse_PartThatIsAddedLaterCompletesTheSnapshot(t *testing.T) {
 		a.Write("photos/raw", map[string]string{"negative": "2"})
 		a.Add("photos/raw", c, 3600)
 		time.Sleep(time.Minute)
-		_, err := c.RestoreReplica(c.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: c.NewestName(a, "photos"), As: "copy"})
+		_, err := c.TryRestore(control.RestoreShare{Share: "photos@nas-a", At: c.NewestName(a, "photos"), As: "copy"})
 		c.Check(err)
 		c.WantFile("copy/raw", "negative", "2")
 	})

@@ -47,14 +47,14 @@ func TestSync_PartThatBecameADirectoryNeedsOneHint(t *testing.T) {
 	if _, stderr, code = a.Run("sync"); code == 0 || !strings.Contains(stderr, hint) {
 		t.Fatalf("with other files, sync exits with %d: %s", code, stderr)
 	}
-	a.Refuses(6, `already has a folder "photos/raw"`, "task", "restore", "photos-raw-nas-b", "--as", "photos/raw")
-	a.Must("task", "restore", "photos-raw-nas-b", "--as", "photos-raw-restored")
+	a.Refuses(6, `already has a folder "photos/raw"`, "restore", "photos-raw-nas-b", "--as", "photos/raw")
+	a.Must("restore", "photos-raw-nas-b", "--as", "photos-raw-restored")
 	a.InPool(`cmp photos/2 photos-raw-restored/2; btrfs subvolume delete photos-raw-restored`)
 	a.Must(strings.Fields(hint)[2:]...)
 	a.Must("sync")
 	a.Must("status", "--check")
-	b.Must("replica", "restore", "photos@nas-a", "--as", "now")
-	b.Must("replica", "restore", "photos/raw@nas-a", "--as", "then")
+	b.Must("restore", "photos@nas-a", "--as", "now")
+	b.Must("restore", "photos/raw@nas-a", "--as", "then")
 	b.InPool(`test "$(cat now/raw/*)" = new; cmp now/2 then/2`)
 }
 

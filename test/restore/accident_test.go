@@ -14,7 +14,7 @@ import (
 
 func findDamage(m *meshtest.Member) {
 	m.Volume.CorruptReads(meshtest.Overwrite("one"))
-	m.Verify(control.VerifyReplica{Deep: true})
+	m.VerifyOne(control.Verify{Deep: true})
 	m.Volume.CorruptReads(nil)
 }
 
@@ -25,7 +25,7 @@ func TestDamage_SurvivesAnUnchangedRun(t *testing.T) {
 		a.Edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=2"}`)})
 		a.Trigger(task, false)
 		meshtest.WantProtection("no_copy", a, b)
-		b.Verify(control.VerifyReplica{Deep: true})
+		b.VerifyOne(control.Verify{Deep: true})
 		meshtest.WantProtection("safe", a, b)
 	})
 }
@@ -36,7 +36,7 @@ func TestDamage_OldSnapshotStaysMarkedAfterFullRun(t *testing.T) {
 		a.Trigger(task, true)
 		meshtest.WantProtection("safe", a, b)
 		for i, snap := range b.Committed(a, "photos") {
-			done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: snap.Dir, As: snap.Dir})
+			done, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", At: snap.Dir, As: snap.Dir})
 			if i == 0 {
 				meshtest.WantCode(f.T, err, problem.CodeSnapshotDamaged)
 			} else if err != nil || done.Warning != "" {
@@ -92,7 +92,7 @@ func TestRestore_FailureLeavesNoTaskDespiteGrant(t *testing.T) {
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: b.Name})
 		a.ReplaceDisk()
 		b.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO})
-		meshtest.WantCode(f.T, a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}), problem.CodeRunFailed)
+		meshtest.WantCode(f.T, a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}), problem.CodeRunFailed)
 		time.Sleep(time.Minute)
 		if tasks, replicas := b.Overview().Send, a.Overview().Receive; len(tasks)+len(replicas) > 0 {
 			f.T.Errorf("the restore left %+v and %+v", tasks, replicas)
@@ -158,7 +158,7 @@ func TestTakeBack_TargetLost(t *testing.T) {
 		a.MustHandOver(task)
 		b.Halt()
 		a.RemoveAs(control.RemoveAppliance{Appliance: b.Name, Lost: true})
-		_, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
+		_, err := a.UndoHandover("photos")
 		a.Check(err)
 		a.Write("photos", map[string]string{"one": "writable again"})
 	})
@@ -170,17 +170,17 @@ func TestTakeBack_ReplicaModified(t *testing.T) {
 		for _, snap := range b.Committed(a, "photos") {
 			b.Fake.Tamper(snap.Snapshot)
 		}
-		_, err := a.TakeBack(a.Ctx(), control.TaskRequest{Task: task})
+		_, err := a.UndoHandover("photos")
 		a.Check(err)
 		a.Write("photos", map[string]string{"one": "writable again"})
 	})
 }
 
-func TestReverse_PromotedShareWasHandedOver(t *testing.T) {
+func TestFailover_PromotedShareWasHandedOver(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		meshtest.Allow(f.T, a, control.AllowPool{Appliance: b.Name})
 		b.MustHandOver(b.FailOver("photos@nas-a").Name)
-		_, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
+		_, err := b.TakeOverAs("photos@nas-a", "")
 		if err == nil || !slices.Contains(problem.AsError(err).Hints.Strings(), "on nas-a: sudo btrmesh task disable "+task) {
 			f.T.Errorf("error is %v", err)
 		}
@@ -191,10 +191,10 @@ func TestHint_DeletedShareNamesWhatRemains(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.SwitchService(false)
 		a.Fake.HideShare("photos")
-		a.WantFirstHint("task restore " + task + " --as photos")
+		a.WantFirstHint("restore " + task + " --as photos")
 		b.EraseReplicas()
-		a.WantFirstHint("task restore " + task + " --as photos")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "local"}))
+		a.WantFirstHint("restore " + task + " --as photos")
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "local"}))
 		a.WantFile("local", "one", "1")
 		a.ReplaceDisk()
 		a.WantFirstHint("task disable " + task)
@@ -209,6 +209,6 @@ func TestHint_DamagedReplicaWithoutTask(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		findDamage(b)
 		meshtest.DisableTask(a, task)
-		b.WantFirstHint("replica snapshots photos@nas-a")
+		b.WantFirstHint("snapshot list photos@nas-a")
 	})
 }

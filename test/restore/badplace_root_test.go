@@ -115,7 +115,7 @@ func TestHungMount_CommandsCompleteWhileItHangs(t *testing.T) {
 			lab.MustRun(t, "rm", file)
 			restores(file, "restore", filepath.Dir(file))
 			a.Must("task", "run", task.Name)
-			restores(a.Pool.Path()+"/copy/file", "task", "restore", task.Name, "--as", "copy")
+			restores(a.Pool.Path()+"/copy/file", "restore", task.Name, "--as", "copy")
 			lab.WriteRandom(t, file, 1<<10)
 			restores(file, "rollback", "photos", "--to", "latest", "--yes")
 			a.Eventually(5*time.Minute, "status names the place", func() bool {

@@ -126,9 +126,9 @@ func (p *fourPlaces) everydayWork() map[string]func() {
 				p.T.Error("the restore names no gap")
 			}
 		},
-		"task restore": func() {
+		"restore on the source": func() {
 			as := fmt.Sprint("copy", time.Now().Unix())
-			p.Check(p.RestoreFromTask(control.RestoreTask{Task: p.tasksOf("photos")[0].Name, As: as}))
+			p.Check(p.RestoreAs(control.RestoreShare{Share: p.tasksOf("photos")[0].Name, As: as}))
 			p.WantFile(as+"/raw", "two", "good")
 			p.DeleteShares(as+"/raw", as)
 		},
@@ -241,7 +241,7 @@ func TestSlowPlace_IsAwaitedIfItHasTheOnlyCopy(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		time.AfterFunc(delay, bad.spoil(p))
-		p.Check(p.RestoreFromTask(control.RestoreTask{Task: task.Name, As: "copy"}))
+		p.Check(p.RestoreAs(control.RestoreShare{Share: task.Name, As: "copy"}))
 		p.WantFile("copy", "one", "good")
 	})
 }

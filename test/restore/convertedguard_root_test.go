@@ -76,9 +76,9 @@ func TestGuard_ComparesAConvertedPartWithItsFolder(t *testing.T) {
 				a.InPool(`diff -r good photos`)
 				a.Must("sync")
 				holder := map[string]*lab.Appliance{"usb": a, "nas-b": nodes[1]}[c.place]
-				holder.Must("replica", "acknowledge", "photos@nas-a")
+				holder.Must("acknowledge", "photos@nas-a")
 				// The replica of the part has never had the good files, so it cannot confirm the rollback.
-				holder.Must("replica", "acknowledge", c.parts[len(c.parts)-1]+"@nas-a")
+				holder.Must("acknowledge", c.parts[len(c.parts)-1]+"@nas-a")
 				a.Must("sync")
 			}
 			if hasAlarm() {

@@ -42,7 +42,7 @@ func TestDatabase_NoRestoreMixesJournals(t *testing.T) {
 	f, good := newAppLab(t)
 	for _, stop := range []string{"crash", "sql"} {
 		f.Shell(appScript + `sql 'DELETE FROM t WHERE rowid > 5' VACUUM; ` + stop + ` "$(rows 50)"`)
-		wantJournalRefusal(f, "file", "restore", "photos/app/db", "--at", good, "--overwrite")
+		wantJournalRefusal(f, "restore", "photos/app/db", "--at", good, "--overwrite")
 		wantJournalRefusal(f, "restore", "photos/app/db-wal", "--at", good, "--overwrite")
 		refusal := wantJournalRefusal(f, "restore", "photos/app/db", "--at", good, "--overwrite")
 		paste(f, regexp.MustCompile(`sudo btrmesh restore [^#\n]*`).FindString(refusal))

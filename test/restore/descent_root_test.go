@@ -111,7 +111,7 @@ func TestReplicaRestore_TestsTheChosenSnapshot(t *testing.T) {
 	old := filepath.Base(filepath.Dir(strings.TrimSpace(b.Must("replica", "path", "photos@nas-a"))))
 	a.InPool(`rm photos/file`)
 	a.Must("sync")
-	test := []string{"replica", "restore", "photos@nas-a", "--test", "--snapshot"}
+	test := []string{"restore", "photos@nas-a", "--test", "--at"}
 	if out := b.Must(append(test, old)...); !strings.Contains(out, old) {
 		t.Errorf("it did not test %s:\n%s", old, out)
 	}

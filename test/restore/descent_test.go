@@ -39,14 +39,14 @@ func wantKeptWork(m *meshtest.Member, file string) {
 	m.DeleteShares(restored)
 }
 
-// pasteRestore follows a hint with the command task restore, and returns the name of the new share.
+// pasteRestore follows a hint with the command restore, and returns the name of the new share.
 func pasteRestore(m *meshtest.Member, hint string) string {
 	m.T.Helper()
-	var req control.RestoreTask
-	_, args, _ := strings.Cut(hint, "task restore ")
-	_, err := fmt.Sscanf(args, "%s --snapshot %s --as %s", &req.Task, &req.Snapshot, &req.As)
+	var req control.RestoreShare
+	_, args, _ := strings.Cut(hint, "restore ")
+	_, err := fmt.Sscanf(args, "%s --at %s --as %s", &req.Share, &req.At, &req.As)
 	m.Check(err)
-	m.Check(m.RestoreFromTask(req))
+	m.Check(m.RestoreAs(req))
 	return req.As
 }
 

@@ -41,7 +41,6 @@ func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 	syncShares(f, "printf two >other")
 	f.Shell("printf mine >2026/edited")
 
-	f.A.Refuses(problem.ExitConflict, "hint: sudo btrmesh restore photos/2026", "file", "restore", "photos/2026")
 	t.Log(f.A.Must("restore", "photos", "--dry-run"))
 	t.Log(f.A.Must("restore", "photos"))
 	for name, want := range map[string]string{"2026/a": "one", "2026/b": "one", "raw/r": "one", "2026/edited": "mine", "report": "damaged"} {
@@ -102,7 +101,7 @@ func TestRestore_FolderAfterRollbackAndUndo(t *testing.T) {
 	f.Shell("btrfs subvolume create raw; printf good | tee a raw/r")
 	f.A.Must("protect", "--keep-source", "1", "--every", "1h")
 	f.A.Must("sync")
-	good := lab.Items[control.ReplicaSnapshot](f.B, "replica", "snapshots", "photos@nas-a")[0].Name
+	good := lab.Items[control.Snapshot](f.B, "snapshot", "list", "photos@nas-a")[0].Name
 	syncShares(f, "printf bad | tee a early raw/early") // only nas-b keeps this state
 	syncShares(f, "rm early raw/early; printf bad >late")
 	f.A.Must("rollback", "photos", "--to", good, "--yes")

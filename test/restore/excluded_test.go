@@ -29,11 +29,11 @@ func namesCacheWithoutCommand(warning string) bool {
 // wantLastCopyOfRaw pastes the hint in a warning, and reads the restored part.
 func wantLastCopyOfRaw(a *meshtest.Member, warning string) {
 	a.T.Helper()
-	hint := regexp.MustCompile(`sudo btrmesh task restore (\S+) --as (\S+)`).FindStringSubmatch(warning)
+	hint := regexp.MustCompile(`sudo btrmesh restore (\S+) --as (\S+)`).FindStringSubmatch(warning)
 	if hint == nil || !namesCacheWithoutCommand(warning) {
 		a.T.Fatalf("the warning is %q", warning)
 	}
-	a.Check(a.RestoreFromTask(control.RestoreTask{Task: hint[1], As: hint[2]}))
+	a.Check(a.RestoreAs(control.RestoreShare{Share: hint[1], As: hint[2]}))
 	a.WantFile(hint[2], "two", "good")
 }
 
@@ -41,7 +41,7 @@ func TestRestoreTask_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		deleteShareWithExcludedParts(a)
 		var last control.Operation
-		a.Check(a.RestoreTask(a.Ctx(), control.RestoreTask{Task: "photos-nas-b", As: "back"}, func(o control.Operation) error {
+		a.Check(a.RestoreShare(a.Ctx(), control.RestoreShare{Share: "photos-nas-b", As: "back"}, func(o control.Operation) error {
 			last = o
 			return nil
 		}))
@@ -71,8 +71,8 @@ func TestHolder_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 			}
 			return strings.Join(warnings, "\n")
 		},
-		"replica restore": func(_, b *meshtest.Member) string {
-			done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "back"})
+		"restore on the target": func(_, b *meshtest.Member) string {
+			done, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "back"})
 			b.Check(err)
 			return done.Warning
 		},
@@ -83,11 +83,11 @@ func TestHolder_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 				a.Halt()
 				time.Sleep(time.Minute)
 				warning := warningOf(a, b)
-				hint := regexp.MustCompile(`sudo btrmesh replica restore (\S+) --as ([\w-]+)`).FindStringSubmatch(warning)
+				hint := regexp.MustCompile(`sudo btrmesh restore (\S+) --as ([\w-]+)`).FindStringSubmatch(warning)
 				if hint == nil || !namesCacheWithoutCommand(warning) {
 					b.T.Fatalf("the warning is %q", warning)
 				}
-				_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: hint[1], As: hint[2]})
+				_, err := b.TryRestore(control.RestoreShare{Share: hint[1], As: hint[2]})
 				b.Check(err)
 				b.WantFile(hint[2], "two", "good")
 			})

@@ -79,7 +79,7 @@ func BenchmarkFileMemory(b *testing.B) {
 	}
 	b.SetBytes(*benchMiB * 2 << 20)
 	for b.Loop() {
-		req := fileapi.RestoreFile{Path: "photos/large", Overwrite: true}
+		req := fileapi.RestoreFile{Path: "photos/large", Overwrite: true, Force: true}
 		if result, err := control.Call(b.Context(), f.A.Client, control.RouteFileRestore, req); err != nil || !result.Value.Done {
 			b.Fatalf("restore: %+v, %v", result.Value, err)
 		}

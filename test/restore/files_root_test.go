@@ -31,11 +31,11 @@ func awaitPruned(f *lab.FileLab) {
 	})
 }
 
-// restoreFile runs file restore and returns its result.
+// restoreFile restores files and returns its result.
 func restoreFile(a *lab.Appliance, args ...string) fileapi.FileRestore {
 	a.T.Helper()
 	var answer struct{ Item fileapi.FileRestore }
-	if err := json.Unmarshal([]byte(a.Must(append([]string{"file", "restore", "--json"}, args...)...)), &answer); err != nil {
+	if err := json.Unmarshal([]byte(a.Must(append([]string{"restore", "--json"}, args...)...)), &answer); err != nil {
 		a.T.Fatal(err)
 	}
 	return answer.Item
@@ -90,10 +90,10 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	wantRows(a, changes, "snapshot", "diff", "photos", first, "latest")
 	wantRows(a, changes, "snapshot", "diff", "photos", first)
 
-	a.Refuses(problem.ExitConflict, "--overwrite", "file", "restore", "photos/note", "--at", first)
-	a.Refuses(problem.ExitNotFound, "range from", "file", "restore", "photos/note", "--at", "3 days ago")
+	a.Refuses(problem.ExitConflict, "--overwrite", "restore", "photos/note", "--at", first)
+	a.Refuses(problem.ExitNotFound, "range from", "restore", "photos/note", "--at", "3 days ago")
 	a.Refuses(problem.ExitNotFound, "no snapshot from yesterday or earlier", "snapshot", "diff", "photos", "yesterday")
-	a.Must("file", "restore", "photos/note", "--at", first, "--overwrite", "--dry-run")
+	a.Must("restore", "photos/note", "--at", first, "--overwrite", "--dry-run")
 	f.WantText("note", "two\n")
 	restoreFile(a, "photos/note", "--at", first, "--overwrite")
 	f.WantText("note", "one\n")
@@ -108,7 +108,7 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 
 	a.Kill(syscall.SIGTERM)
 	wantRows(b, []string{third, first}, "file", "versions", "photos/note")
-	b.Refuses(problem.ExitUsage, "--to", "file", "restore", "photos/note")
+	b.Refuses(problem.ExitUsage, "--to", "restore", "photos/note")
 	restoreFile(b, `photos@nas-a/dir/caf\xe9`, "--to", f.Share+"/from-target")
 	f.WantText("from-target", "latin\n")
 
@@ -123,7 +123,7 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	f.WantText("from", "two\n")
 
 	f.Shell(`ln -s dir link; chown -h 7 link`)
-	b.Refuses(problem.ExitConflict, "symbolic link", "file", "restore", "photos/note", "--from-disk", disk, "--to", f.Share+"/link/")
+	b.Refuses(problem.ExitConflict, "symbolic link", "restore", "photos/note", "--from-disk", disk, "--to", f.Share+"/link/")
 
 	export := t.TempDir()
 	lab.MustRun(t, "mount", "--bind", f.Share, export)
@@ -195,7 +195,7 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 	lab.MustRun(t, "bash", "-ec", `cd "$0"; echo live >1; btrfs quota enable .; btrfs qgroup limit 2M .; sync -f .`, small)
 	for _, name := range []string{"photos/dir/1", "photos/dir"} {
 		f.B.Refuses(problem.ExitTransfer, "not enough space",
-			"file", "restore", name, "--from-disk", f.B.Pool.Path(), "--to", small+"/", "--overwrite")
+			"restore", name, "--from-disk", f.B.Pool.Path(), "--to", small+"/", "--overwrite")
 		lab.MustRun(t, "bash", "-ec", `cd "$0"; ls -A; test "$(ls -A)" = 1; test "$(cat 1)" = live`, small)
 	}
 
@@ -207,7 +207,7 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 	f.Shell(`cd dir; sha256sum -c ../sums; test 1 -ef 3; echo live >2`)
 
 	btrfstest.Corrupt(t, f.A.Pool, []byte("damage in file 2"))
-	f.A.Refuses(problem.ExitFailure, "no copy of photos/dir", "file", "restore", "photos/dir", "--overwrite")
+	f.A.Refuses(problem.ExitFailure, "no copy of photos/dir", "restore", "photos/dir", "--overwrite")
 	f.WantText("dir/2", "live\n")
 	f.Shell(`test "$(ls -A dir | xargs)" = "1 2 3"`)
 	if err := downloadFile(f.A, "photos/dir", "", discardBody); !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -219,7 +219,7 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 func TestDamage_CountsWhicheverCommandFindsIt(t *testing.T) {
 	t.Parallel()
 	for name, find := range map[string]func(*lab.FileLab){
-		"file on the holder": func(f *lab.FileLab) { f.B.Run("file", "restore", "photos@nas-a/dir/bad", "--to", f.B.Pool.Path()+"/") },
+		"file on the holder": func(f *lab.FileLab) { f.B.Run("restore", "photos@nas-a/dir/bad", "--to", f.B.Pool.Path()+"/") },
 		"test on the holder": func(f *lab.FileLab) { f.B.Run("recover", "--test") },
 		"test on the source": func(f *lab.FileLab) { f.A.Run("recover", "--test") },
 	} {
@@ -229,7 +229,7 @@ func TestDamage_CountsWhicheverCommandFindsIt(t *testing.T) {
 			f.CorruptReplica("dir/bad", 0)
 			find(f)
 			lab.WantShares("no_copy", f.A, f.B)
-			f.B.Must("file", "restore", "photos@nas-a/dir/good", "--to", f.B.Pool.Path()+"/")
+			f.B.Must("restore", "photos@nas-a/dir/good", "--to", f.B.Pool.Path()+"/")
 			if got := lab.ReadText(t, f.B.Pool.Path()+"/good"); got != "good\n" {
 				t.Errorf("the intact file has %q", got)
 			}

@@ -27,7 +27,7 @@ func TestRecover_FollowsAConvertedPartToItsFolder(t *testing.T) {
 				a.InPool(`echo more | tee -a good/log >>photos/log`)
 				a.Run("sync") // it reports the part
 			}
-			pasteFolderRestore(t, a, "task", "restore", "photos-nas-b", "--as", "second")
+			pasteFolderRestore(t, a, "restore", "photos-nas-b", "--as", "second")
 			a.InPool(`diff -r good second`)
 			good := t.TempDir() + "/good"
 			a.InPool(`cp -a good ` + good)

@@ -46,9 +46,9 @@ func TestRestore_ReturnsAPartThatWasPausedWithoutAChange(t *testing.T) {
 	t.Parallel()
 	a, b := newGapLab(t, shareWithPart)
 	paused := pausePart(a, "echo 2 >photos/a")
-	a.Must("task", "restore", "photos-nas-b", "--snapshot", paused, "--as", "beside")
+	a.Must("restore", "photos-nas-b", "--at", paused, "--as", "beside")
 	a.WantInPool("beside/raw/r", "1")
-	b.Must("replica", "restore", "photos@nas-a", "--snapshot", paused, "--as", "there")
+	b.Must("restore", "photos@nas-a", "--at", paused, "--as", "there")
 	b.WantInPool("there/raw/r", "1")
 	a.Must("rollback", "photos", "--to", paused, "--yes")
 	a.WantInPool("photos/a", "2")
@@ -68,10 +68,10 @@ func TestRestore_NamesAPartThatChangedWhilePaused(t *testing.T) {
 			}
 		}
 	}
-	wantOutput(t, a, "leave empty (paused)", "task", "restore", "photos-nas-b", "--snapshot", paused, "--as", "beside", "--dry-run")
-	pasteFolderRestore(t, a, "task", "restore", "photos-nas-b", "--snapshot", paused, "--as", "beside")
+	wantOutput(t, a, "leave empty (paused)", "restore", "photos-nas-b", "--at", paused, "--as", "beside", "--dry-run")
+	pasteFolderRestore(t, a, "restore", "photos-nas-b", "--at", paused, "--as", "beside")
 	a.WantInPool("beside/raw/r", "1")
-	pasteFolderRestore(t, b, "replica", "restore", "photos@nas-a", "--snapshot", paused, "--as", "there")
+	pasteFolderRestore(t, b, "restore", "photos@nas-a", "--at", paused, "--as", "there")
 	b.WantInPool("there/raw/r", "1")
 	warnings := a.Must("restore", "photos", "--at", paused, "--to", a.Pool.Path()+"/files")
 	at := regexp.MustCompile(`raw is not restored.* --at (\d{8}T[\d.]+Z)`).FindStringSubmatch(warnings)
@@ -80,7 +80,7 @@ func TestRestore_NamesAPartThatChangedWhilePaused(t *testing.T) {
 	}
 	a.Must("restore", "photos/raw", "--at", at[1], "--to", a.Pool.Path()+"/files/raw")
 	a.WantInPool("files/raw/r", "1")
-	wantOutput(t, b, "raw is left empty", "replica", "restore", "photos@nas-a", "--snapshot", paused, "--test")
+	wantOutput(t, b, "raw is left empty", "restore", "photos@nas-a", "--at", paused, "--test")
 
 	stdout, stderr, code := a.Run("rollback", "photos", "--to", paused, "--yes")
 	hint := regexp.MustCompile(`raw stays as it is.*btrmesh (rollback \S+ --to [\dT.]+Z)`).FindStringSubmatch(stdout + stderr)
@@ -110,9 +110,9 @@ func TestRestore_NamesWhatWasLeftOutOnPurpose(t *testing.T) {
 		}
 	}
 	left := []string{"docker/btrfs/subvolumes are left empty", "docker system prune -a", "cache is left empty", ".snapshots is left empty"}
-	wantGaps(a, left, "task", "restore", "apps-nas-b", "--as", "beside")
+	wantGaps(a, left, "restore", "apps-nas-b", "--as", "beside")
 	a.InPool("btrfs subvolume show beside/.snapshots")
-	wantGaps(b, left, "replica", "restore", "apps@nas-a", "--as", "there")
+	wantGaps(b, left, "restore", "apps@nas-a", "--as", "there")
 	a.InPool("echo 2 >apps/compose.yml")
 	wantGaps(a, []string{"subvolumes stay as they are", "cache stays as it is"}, "rollback", "apps", "--to", "latest", "--yes")
 	a.ReplaceDisk()

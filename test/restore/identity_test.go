@@ -16,7 +16,7 @@ func TestPolicy_CopiesARebuiltPartAndKeepsItsHistory(t *testing.T) {
 		a.NewShare("photos/raw", map[string]string{"rebuilt": "new"})
 		a.WantSynced()
 		for as, snapshot := range map[string]string{"now": "", "then": before} {
-			_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: as, Snapshot: snapshot})
+			_, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: as, At: snapshot})
 			b.Check(err)
 		}
 		b.WantExactly("now/raw", map[string]string{"rebuilt": "new"})

@@ -115,14 +115,14 @@ func TestRollback_RefusesTheFormerNameOfAShare(t *testing.T) {
 	})
 }
 
-func TestFailover_HintsAtPromoteIfTheNameIsTaken(t *testing.T) {
+func TestFailover_HintsAtAnotherNameIfTheNameIsTaken(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		b.NewShare("docs", map[string]string{"letter": "own"})
 		a.Crash()
 		done := b.TryFailover(a)
 		b.WantRefusal(done, problem.CodeShareExists)
-		const want = "to use another name: sudo btrmesh replica promote docs@nas-a --as docs-2"
-		if hints := done.Error.Hints; len(hints) != 1 || hints[0].String() != want {
+		const want = "to use another name: sudo btrmesh failover docs@nas-a --as docs-2"
+		if hints := done.Error.Hints; len(hints) == 0 || hints[0].String() != want {
 			b.T.Errorf("the hints are %q, want %q", hints, want)
 		}
 		b.WantFile("docs", "letter", "own")

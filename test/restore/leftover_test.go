@@ -13,7 +13,7 @@ func TestFetch_IgnoresTheLeftoverOfAnotherRestore(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.MustDeleteSnapshots()
 		a.Fake.Inject(meshtest.Fault(btrfstest.OpDelete))
-		if a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "first"}) == nil {
+		if a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "first"}) == nil {
 			a.T.Fatal("the temporary replica was deleted")
 		}
 		a.Fake.Heal()
@@ -23,7 +23,7 @@ func TestFetch_IgnoresTheLeftoverOfAnotherRestore(t *testing.T) {
 		}
 		a.WantSynced()
 		a.MustDeleteSnapshots()
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "second"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "second"}))
 		a.WantFile("second", "one", "better")
 	})
 }

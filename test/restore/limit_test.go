@@ -88,7 +88,7 @@ func TestRestoreTask_ObeysLimits(t *testing.T) {
 	withEachLimit(t, func(a, _ *meshtest.Member, task string) func() {
 		snapshot := loseLarge(a)
 		return func() {
-			a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "then", Snapshot: snapshot}))
+			a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "then", At: snapshot}))
 			wantLarge(a, "then")
 		}
 	})
@@ -160,7 +160,7 @@ func TestRestore_LiftsOnlyItsOwnLimits(t *testing.T) {
 		limit(b, a, 0)
 		wantFast("a file", true, restoreFile)
 		wantFast("a share", true, func() {
-			a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "then", Snapshot: snapshot, Bandwidth: lifted}))
+			a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "then", At: snapshot, Bandwidth: lifted}))
 			wantLarge(a, "then")
 		})
 		wantFast("a rollback", true, func() {

@@ -152,7 +152,7 @@ func TestRecover_RaisesTheAlarmWhenAPlaceReturnsWithNewerWork(t *testing.T) {
 				c.Cluster.Advance(10 * time.Minute)
 				c.WantCondition("place.former", false)
 				c.WantCondition("snapshot.abandoned", true)
-				c.Check(c.RestoreFromTask(control.RestoreTask{Task: newer[0].Task, Snapshot: newer[0].Snapshot, As: "newer"}))
+				c.Check(c.RestoreAs(control.RestoreShare{Share: newer[0].Task, At: newer[0].Snapshot, As: "newer"}))
 				c.WantFile("newer", "newest", "only in the vault")
 				for _, isNewerWork := range []bool{false, true} {
 					_, err = c.Acknowledge(c.Ctx(), control.Acknowledge{NewerWork: isNewerWork})

@@ -13,8 +13,8 @@ import (
 func TestLostDisk_EveryPlaceContinuesAfterTheRestore(t *testing.T) {
 	restores := map[string]func(a *meshtest.Member){
 		"rollback": func(a *meshtest.Member) { a.RollBack("photos", "latest") },
-		"task restore": func(a *meshtest.Member) {
-			a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "photos"}))
+		"restore on the source": func(a *meshtest.Member) {
+			a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", As: "photos"}))
 		},
 	}
 	cases := map[string]struct {
@@ -101,7 +101,7 @@ func TestLostDisk_PendingFullRunDoesNotAcceptAnUnrelatedShare(t *testing.T) {
 		a.ReplaceDisk()
 		time.Sleep(time.Minute)
 		before := b.NewestPath("photos@nas-a")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", As: "photos"}))
 
 		a.Fake.HideShare("photos/raw")
 		a.Fake.HideShare("photos")

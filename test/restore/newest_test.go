@@ -33,13 +33,13 @@ func TestRestoreTask_UsesUnsentSnapshot(t *testing.T) {
 		_, err := a.CreateSnapshot(a.Ctx(), control.CreateSnapshot{Share: "photos"})
 		a.Check(err)
 		a.Fake.HideShare("photos")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "offline"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "offline"}))
 		a.WantFile("offline", "work", "unsent")
 
 		b.Start()
 		time.Sleep(time.Minute)
-		a.WantFirstHint("sudo btrmesh task restore photos-nas-b --as photos")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
+		a.WantFirstHint("sudo btrmesh restore photos-nas-b --as photos")
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}))
 		a.WantFile("photos", "work", "unsent")
 	})
 }
@@ -70,12 +70,12 @@ func TestRestoreTask_UsesNewestOfAllTargetsWhateverTheClock(t *testing.T) {
 				wantNewestFile(a, "photos/one", "latest", "newest")
 
 				c.Halt()
-				err := a.RestoreFromTask(control.RestoreTask{Task: behind, As: "stale"})
+				err := a.RestoreAs(control.RestoreShare{Share: behind, As: "stale"})
 				meshtest.WantError(f.T, err, "restore_incomplete", "nas-c", "a newer one may exist")
 				a.WantFile("stale", "one", "1")
 				c.Start()
 				time.Sleep(time.Minute)
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: behind, As: "photos"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: behind, As: "photos"}))
 				a.WantFile("photos", "one", "newest")
 				time.Sleep(time.Minute)
 			})
@@ -105,7 +105,7 @@ func TestRestoreReplica_NamesNewerCopyElsewhere(t *testing.T) {
 				time.Sleep(time.Minute)
 
 				for holder, isBehind := range map[*meshtest.Member]bool{b: true, c: false} {
-					done, err := holder.RestoreReplica(holder.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "restored"})
+					done, err := holder.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "restored"})
 					holder.Check(err)
 					if strings.Contains(done.Warning, "has a newer snapshot") != isBehind {
 						f.T.Errorf("%s warns %q; want a newer snapshot named: %t", holder.Name, done.Warning, isBehind)
@@ -123,7 +123,7 @@ func TestRestoreTask_UsesRelayedCopy(t *testing.T) {
 		a.ReplaceDisk()
 		time.Sleep(time.Minute)
 		wantNewestFile(a, "photos/one", "", "1")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos"}))
 		a.WantFile("photos", "one", "1")
 	})
 }
@@ -187,12 +187,12 @@ func TestRecover_ReportsNewerSnapshotOfLateHolder(t *testing.T) {
 		plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{})
 		d.Check(err)
 		shown := strings.Join(say.Style{}.Recovery(plan), "\n")
-		if !strings.Contains(shown, "--snapshot "+name+" --as photos-"+name) || strings.Contains(shown, "photos: already in") {
+		if !strings.Contains(shown, "--at "+name+" --as photos-"+name) || strings.Contains(shown, "photos: already in") {
 			f.T.Errorf("the plan does not report %s:\n%s", name, shown)
 		}
 		d.Check(d.RecoverAll())
 		time.Sleep(time.Hour)
-		d.Check(d.RestoreFromTask(control.RestoreTask{Task: "photos-nas-c", Snapshot: name, As: "photos-" + name}))
+		d.Check(d.RestoreAs(control.RestoreShare{Share: "photos-nas-c", At: name, As: "photos-" + name}))
 		d.WantFile("photos-"+name, "diary", "2")
 	})
 }
@@ -294,7 +294,7 @@ func TestRestoreTask_IsIndependentOfOtherRestoresAndTasks(t *testing.T) {
 		var restores sync.WaitGroup
 		for share, task := range tasks {
 			restores.Go(func() {
-				if err := a.RestoreFromTask(control.RestoreTask{Task: task, As: share + "-back"}); err != nil {
+				if err := a.RestoreAs(control.RestoreShare{Share: task, As: share + "-back"}); err != nil {
 					f.T.Errorf("restore %s: %v", share, err)
 				}
 			})
@@ -315,13 +315,13 @@ func TestRestore_NeverReturnsKnownDamageWithSuccess(t *testing.T) {
 		a.Fake.HideShare("photos")
 		a.MustDeleteSnapshots()
 		time.Sleep(time.Minute)
-		a.WantMention("task restore photos-nas-b --as photos --skip-damaged")
-		meshtest.WantError(f.T, a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}),
+		a.WantMention("restore photos-nas-b --as photos --skip-damaged")
+		meshtest.WantError(f.T, a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}),
 			"snapshot_damaged", "damaged: one", "--skip-damaged")
 		a.WantNoShare("photos")
-		_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy"})
-		meshtest.WantError(f.T, err, "snapshot_damaged", "replica restore photos@nas-a --as copy --skip-damaged")
-		_, err = b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		_, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "copy"})
+		meshtest.WantError(f.T, err, "snapshot_damaged", "restore photos@nas-a --as copy --skip-damaged")
+		_, err = b.TakeOverAs("photos@nas-a", "")
 		meshtest.WantCode(f.T, err, "snapshot_damaged")
 		b.WantNoShare("copy")
 		b.WantNoShare("photos")
@@ -329,8 +329,8 @@ func TestRestore_NeverReturnsKnownDamageWithSuccess(t *testing.T) {
 		meshtest.WantCode(f.T, err, problem.CodeFileUnreadable)
 		wantNewestFile(a, "photos/two", "", "2")
 
-		_, err = b.RestoreReplica(b.Ctx(), control.RestoreReplica{
-			Replica: "photos@nas-a", As: "copy", Tolerance: fileapi.Tolerance{SkipDamaged: true},
+		_, err = b.TryRestore(control.RestoreShare{
+			Share: "photos@nas-a", As: "copy", Tolerance: fileapi.Tolerance{SkipDamaged: true},
 		})
 		meshtest.WantError(f.T, err, "restore_incomplete", "skipped: one")
 		b.WantFile("copy", "two", "2")
@@ -346,12 +346,12 @@ func TestRestore_PrefersIntactCopyElsewhere(t *testing.T) {
 		a.Check(err)
 		time.Sleep(time.Minute)
 		b.Volume.CorruptReads(meshtest.Overwrite("one"))
-		b.Verify(control.VerifyReplica{Replica: "photos@nas-a:tank", Deep: true})
+		b.VerifyOne(control.Verify{Share: "photos@nas-a:tank", Deep: true})
 		a.ReplaceDisk()
 		for as, restore := range map[string]func() error{
-			"task": func() error { return a.RestoreFromTask(control.RestoreTask{Task: task, As: "copy"}) },
+			"task": func() error { return a.RestoreAs(control.RestoreShare{Share: task, As: "copy"}) },
 			"replica": func() error {
-				_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a:tank", As: "copy"})
+				_, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a:tank", As: "copy"})
 				return err
 			},
 		} {

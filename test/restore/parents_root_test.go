@@ -20,11 +20,11 @@ func TestRestoreTask_RecreatesTheDirectoriesAboveADeletedPart(t *testing.T) {
 	a.InPool(`btrfs subvolume delete photos/dir/p/q photos/dir/p; rmdir photos/dir`)
 
 	const outer = "photos-dir-p-nas-b"
-	a.Refuses(problem.ExitUsage, outer+" --as photos/dir/p", "task", "restore", "photos-dir-p-q-nas-b", "--as", "photos/dir/p/q")
-	a.Refuses(problem.ExitUsage, "parent directory", "task", "restore", outer, "--as", "photos/dir/other")
-	a.Must("task", "restore", outer, "--as", "photos/dir/p", "--dry-run")
+	a.Refuses(problem.ExitUsage, outer+" --as photos/dir/p", "restore", "photos-dir-p-q-nas-b", "--as", "photos/dir/p/q")
+	a.Refuses(problem.ExitUsage, "parent directory", "restore", outer, "--as", "photos/dir/other")
+	a.Must("restore", outer, "--as", "photos/dir/p", "--dry-run")
 	a.InPool(`test ! -e photos/dir`)
-	a.Must("task", "restore", outer, "--as", "photos/dir/p")
+	a.Must("restore", outer, "--as", "photos/dir/p")
 	a.InPool(`grep -x good photos/dir/p/1; grep -x good photos/dir/p/q/1`)
 	a.Must("sync")
 }

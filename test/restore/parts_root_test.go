@@ -36,18 +36,18 @@ func TestRestore_PlacesPartsInsideAReadOnlySnapshot(t *testing.T) {
 		}
 		on.InPool(`cd ` + share + `; test "$(cat f c/var/lib/m/f snap0/var/lib/m/f | xargs)" = "outer live kept"; test ! -e snap0/opt`)
 	}
-	b.Must("replica", "restore", "photos@nas-a", "--test")
-	restores(a, "local", "task", "restore", "photos", "--as", "local")
-	restores(b, "copy", "replica", "restore", "photos@nas-a", "--as", "copy")
-	restores(a, "files", "file", "restore", "photos", "--to", a.Pool.Path()+"/files")
+	b.Must("restore", "photos@nas-a", "--test")
+	restores(a, "local", "restore", "photos", "--as", "local")
+	restores(b, "copy", "restore", "photos@nas-a", "--as", "copy")
+	restores(a, "files", "restore", "photos", "--to", a.Pool.Path()+"/files")
 	a.InPool(`rm -rf files/snap0`)
 	restores(a, "files", "restore", "photos", "--to", a.Pool.Path()+"/files")
-	restores(b, "disk", "replica", "restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", b.Pool.Path()+"/disk")
+	restores(b, "disk", "restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", b.Pool.Path()+"/disk")
 	a.Kill(syscall.SIGTERM)
 	b.Must("appliance", "replace", "nas-a", "nas-c", "--yes")
 	restores(c, "photos", "recover", "--no-bwlimit")
 	c.Must("sync")
-	restores(b, "photos", "replica", "promote", "photos@nas-c", "--yes")
+	restores(b, "photos", "failover", "photos@nas-c", "--yes")
 }
 
 //test:full
@@ -59,7 +59,7 @@ func TestRestore_FromDiskWarnsOfMassChangeAndPartWithoutTask(t *testing.T) {
 	f.B.AwaitWarning("guard.mass_change")
 	disk := f.B.Pool.Path()
 	for snapshot, content := range map[string]string{good: "good", attacked: "encrypted", "latest": "encrypted"} {
-		out := f.B.Must("replica", "restore", "photos@nas-a", "--from-disk", disk, "--snapshot", snapshot, "--as", disk+"/"+snapshot, "--json")
+		out := f.B.Must("restore", "photos@nas-a", "--from-disk", disk, "--at", snapshot, "--as", disk+"/"+snapshot, "--json")
 		f.B.InPool(`cd ` + snapshot + `; test -d cache; test $(cat 1) = ` + content)
 		if strings.Contains(out, "many files") != (snapshot != good) || !strings.Contains(out, "cache is left empty") {
 			t.Errorf("restore of %s: %s", snapshot, out)
@@ -92,7 +92,7 @@ func TestRepair_OnARelayLeavesTheSourceHealthy(t *testing.T) {
 	b.RunAll()
 	btrfstest.CorruptAt(t, b.Pool, filepath.Join(b.Newest("nas-a", "photos"), "f1"), 8192)
 
-	verify := []string{"replica", "verify", "photos@nas-a@nas-b", "--deep"}
+	verify := []string{"verify", "photos@nas-a@nas-b", "--deep"}
 	_, stderr, code := c.Run(verify...)
 	if code == 0 || !strings.Contains(stderr, "on nas-b: sudo btrmesh replica repair photos@nas-a") {
 		t.Errorf("the verification exits with %d: %s", code, stderr)
@@ -113,7 +113,7 @@ func TestRepair_OnARelayLeavesTheSourceHealthy(t *testing.T) {
 	a.RunAll()
 	b.RunAll()
 	c.Must(verify...)
-	c.Must("replica", "restore", "photos@nas-a@nas-b", "--as", "copy")
+	c.Must("restore", "photos@nas-a@nas-b", "--as", "copy")
 	lab.MustRun(t, "cmp", a.Pool.Path()+"/photos/f1", c.Pool.Path()+"/copy/f1")
 }
 
@@ -138,10 +138,10 @@ func TestUpgrade_RestoresNamedSnapshotWithSeparatelyCopiedPart(t *testing.T) {
 	}
 	lab.UpgradeTogether(a, b)
 	l.WaitUntilOnline()
-	snapshots := lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "vm@nas-a")
+	snapshots := lab.Items[control.Snapshot](b, "snapshot", "list", "vm@nas-a")
 	for i, want := range []struct{ warning, files string }{{"disk is from snapshot", "2 1"}, {"disk is left empty", "1"}} {
 		name := snapshots[i].Name
-		if out := b.Must("replica", "restore", "vm@nas-a", "--snapshot", name, "--as", name, "--json"); !strings.Contains(out, want.warning) {
+		if out := b.Must("restore", "vm@nas-a", "--at", name, "--as", name, "--json"); !strings.Contains(out, want.warning) {
 			t.Errorf("the answer lacks %q: %s", want.warning, out)
 		}
 		b.InPool(`cd ` + name + `; test "$(cat f disk/* | xargs)" = "` + want.files + `"`)
@@ -161,6 +161,6 @@ func TestRestore_FromDiskOfARelayedShareRebuildsItsParts(t *testing.T) {
 		b.Must("task", "add", replica, "--to", "nas-c", "--every", "1h")
 	}
 	b.Must("sync")
-	c.Must("replica", "restore", "vm@nas-a@nas-b", "--from-disk", c.Pool.Path(), "--as", c.Pool.Path()+"/copy")
+	c.Must("restore", "vm@nas-a@nas-b", "--from-disk", c.Pool.Path(), "--as", c.Pool.Path()+"/copy")
 	c.InPool(`cd copy; test "$(cat f disks/one/f | xargs)" = "outer inner"; btrfs subvolume show disks/one; test $(stat -c %a empty) = 750`)
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -22,8 +21,8 @@ func TestRestore_ReturnsTheTreeOfTheSnapshot(t *testing.T) {
 				a.Cluster.Advance(11 * time.Minute)
 				a.SwitchService(false)
 				for version, snapshot := range map[string]string{"1": first, "2": ""} {
-					_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{
-						Replica: "photos@nas-a", Snapshot: snapshot, As: "copy" + version,
+					_, err := b.TryRestore(control.RestoreShare{
+						Share: "photos@nas-a", At: snapshot, As: "copy" + version,
 					})
 					b.Check(err)
 					b.WantTree("copy"+version, version)
@@ -31,13 +30,13 @@ func TestRestore_ReturnsTheTreeOfTheSnapshot(t *testing.T) {
 				a.SwitchService(true)
 				a.ReplaceDisk()
 				for version, snapshot := range map[string]string{"1": first, "2": ""} {
-					a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: snapshot, As: "copy" + version}))
+					a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: snapshot, As: "copy" + version}))
 					a.WantTree("copy"+version, version)
 				}
 				a.Grant(b)
 				b.Promote("photos@nas-a")
 				b.WantTree("photos", "2")
-				_, err := b.ReverseReplica(b.Ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
+				_, err := b.TakeOverAs("photos@nas-a", "")
 				b.Check(err)
 				b.WantTasks("photos-nas-a photos-raw-2026-nas-a photos-raw-nas-a")
 			})
@@ -54,7 +53,7 @@ func TestRestore_IgnoresDeletedNamesakeOfAPart(t *testing.T) {
 		a.NewShare("photos/raw/2026", nil)
 		a.WriteTree("2")
 		a.Cluster.Advance(11 * time.Minute)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "copy"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "copy"}))
 		a.WantTree("copy", "2")
 		wantNewestFile(a, "photos/raw/2026/version", "", "/raw/20262")
 		wantNewestFile(b, "photos@nas-a/raw/2026/version", "", "/raw/20262")
@@ -80,20 +79,20 @@ func TestFile_FollowsAPathOutOfItsSubvolume(t *testing.T) {
 	})
 }
 
-func TestPromote_NamesPartThatWasNotRelayed(t *testing.T) {
+func TestFailover_NamesPartThatWasNotRelayed(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, _, b, c *meshtest.Member) {
 		b.AddReleasedRelay("photos@nas-a", c, 300)
 		b.AddReleasedRelay("photos/raw@nas-a", c, 300)
 		time.Sleep(time.Minute)
-		req := control.PromoteReplica{Replica: "photos@nas-a@nas-b", As: "photos"}
-		_, err := c.PromoteReplica(c.Ctx(), req)
+		req := control.TakeOver{Shares: []string{"photos@nas-a@nas-b"}, As: "photos"}
+		_, err := c.TakeOver(req)
 		meshtest.WantError(f.T, err, "part_missing", "missing: raw/2026", "--as photos --allow-missing")
 		c.WantNoShare("photos")
 
 		req.AllowMissing = true
-		done, err := c.PromoteReplica(c.Ctx(), req)
-		if err != nil || !strings.Contains(done.Warning, "raw/2026 is left empty") {
-			f.T.Errorf("warning %q, error %v", done.Warning, err)
+		done, err := c.TakeOver(req)
+		if err != nil || !strings.Contains(meshtest.WarningsOf(done), "raw/2026 is left empty") {
+			f.T.Errorf("warning %q, error %v", meshtest.WarningsOf(done), err)
 		}
 		c.WantFile("photos/raw", "version", "/raw1")
 	})
@@ -110,7 +109,7 @@ func TestRestoreTask_NamedSnapshotNeedsItsOwnParts(t *testing.T) {
 		for _, snap := range raw.Snapshots[:len(raw.Snapshots)-1] {
 			b.Check(b.Fake.Delete(b.Ctx(), raw, snap))
 		}
-		err = a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", Snapshot: first, As: "then"})
+		err = a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: first, As: "then"})
 		meshtest.WantError(f.T, err, "part_missing", "missing: raw")
 		a.WantNoShare("then")
 	})
@@ -123,19 +122,19 @@ func TestRestore_InterruptedSetExposesNothingAndCanBeRepeated(t *testing.T) {
 		run func(a, b, c *meshtest.Member) (*meshtest.Member, func() error)
 	}
 	commands := map[string]command{
-		"task restore": {btrfstest.OpRestore, func(a, _, _ *meshtest.Member) (*meshtest.Member, func() error) {
+		"restore on the source": {btrfstest.OpRestore, func(a, _, _ *meshtest.Member) (*meshtest.Member, func() error) {
 			a.ReplaceDisk()
-			return a, func() error { return a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}) }
+			return a, func() error { return a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos"}) }
 		}},
-		"replica restore": {btrfstest.OpRestore, func(_, b, _ *meshtest.Member) (*meshtest.Member, func() error) {
+		"restore on the target": {btrfstest.OpRestore, func(_, b, _ *meshtest.Member) (*meshtest.Member, func() error) {
 			return b, func() error {
-				_, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "photos"})
+				_, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "photos"})
 				return err
 			}
 		}},
-		"promote": {btrfstest.OpPromote, func(_, b, _ *meshtest.Member) (*meshtest.Member, func() error) {
+		"failover": {btrfstest.OpPromote, func(_, b, _ *meshtest.Member) (*meshtest.Member, func() error) {
 			return b, func() error {
-				_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+				_, err := b.TakeOverAs("photos@nas-a", "")
 				return err
 			}
 		}},
@@ -170,28 +169,27 @@ func TestRestore_InterruptedSetExposesNothingAndCanBeRepeated(t *testing.T) {
 	}
 }
 
-func TestPromote_RefusesOrWarnsDuringHandoverOfAPart(t *testing.T) {
+func TestFailover_WaitsOrWarnsDuringHandoverOfAPart(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		a.Write("photos/raw", map[string]string{"first": meshtest.Blob(1, 32<<10)})
 		a.Volume.Slow(1 << 10)
 		begun := make(chan error)
-		go func() {
-			_, err := a.HandOver(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"})
-			begun <- err
-		}()
+		go func() { begun <- a.BeginHandover("photos-nas-b") }()
 		time.Sleep(10 * time.Second)
 		a.Write("photos/raw", map[string]string{"last": meshtest.Blob(2, 1<<20)})
 		err := <-begun
 		a.Check(err)
 		time.Sleep(time.Minute)
-		_, err = b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
-		meshtest.WantError(f.T, err, problem.CodeShareInUse, "raw", "on nas-a: sudo btrmesh task handover photos-nas-b")
+		plan, err := b.TakeOver(control.TakeOver{Shares: []string{"photos"}, Dry: control.Dry{DryRun: true}})
+		if err != nil || plan.Shares[0].Snapshot != "" {
+			f.T.Errorf("the failover would not wait for the last changes: %+v, %v", plan.Shares, err)
+		}
 		b.WantNoShare("photos")
 
 		a.Crash()
 		time.Sleep(time.Minute)
-		if done := b.Promote("photos@nas-a"); !strings.Contains(done.Warning, "raw had not finished") {
-			f.T.Errorf("the warning is %q", done.Warning)
+		if got := meshtest.WarningsOf(b.Succeeds(b.TryFailover(a))); !strings.Contains(got, "raw had not finished") {
+			f.T.Errorf("the warning is %q", got)
 		}
 	})
 }

@@ -151,17 +151,13 @@ var restoringCommands = map[string]restoringCommand{
 	"recover in place":               {lose: withEmptyShare(replaceSource), run: runRecover, isInPlace: true},
 	"rollback of a lost share":       {lose: loseDisk, run: runRollback},
 	"rollback in place":              {lose: withEmptyShare(loseDisk), run: runRollback, isInPlace: true},
-	"task restore": {lose: loseDisk, run: func(m *meshtest.Member, dry control.Dry) planResult {
+	"restore on the source": {lose: loseDisk, run: func(m *meshtest.Member, dry control.Dry) planResult {
 		var last control.Operation
-		m.Check(m.RestoreTask(m.Ctx(), control.RestoreTask{Task: "photos-nas-b", As: "photos", Dry: dry}, keep(&last)))
+		m.Check(m.RestoreShare(m.Ctx(), control.RestoreShare{Share: "photos-nas-b", As: "photos", Dry: dry}, keep(&last)))
 		return ended(last)
 	}},
-	"replica restore": {lose: loseSource, run: func(m *meshtest.Member, dry control.Dry) planResult {
-		done, err := m.RestoreReplica(m.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "photos", Dry: dry})
-		return resultOf(done.Restore, err)
-	}},
-	"replica promote": {lose: loseSource, run: func(m *meshtest.Member, dry control.Dry) planResult {
-		done, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", Dry: dry})
+	"restore on the target": {lose: loseSource, run: func(m *meshtest.Member, dry control.Dry) planResult {
+		done, err := m.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "photos", Dry: dry})
 		return resultOf(done.Restore, err)
 	}},
 	"failover": {lose: loseSource, run: func(m *meshtest.Member, dry control.Dry) planResult {
@@ -178,10 +174,10 @@ var restoringCommands = map[string]restoringCommand{
 		test := m.TryRecoveryTest(control.RecoveryScope{Place: "nas-b"})
 		return planResult{test.Places[0].Restore, test.Error}
 	}},
-	"replica restore --test": {
+	"restore --test": {
 		lose: func(bed *planBed) *meshtest.Member { return bed.b }, isTest: true,
 		run: func(m *meshtest.Member, _ control.Dry) planResult {
-			return ended(m.Verify(control.VerifyReplica{Deep: true, Restored: true}))
+			return ended(m.RehearseRestore("photos@nas-a"))
 		},
 	},
 }

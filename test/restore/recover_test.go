@@ -121,7 +121,7 @@ func TestRecover_WarnsOfMassChange(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		for snapshot, warns := range map[string]bool{good: false, "latest": true} {
-			done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: "docs@nas-a", Snapshot: snapshot, As: snapshot})
+			done, err := b.TryRestore(control.RestoreShare{Share: "docs@nas-a", At: snapshot, As: snapshot})
 			if err != nil || strings.Contains(done.Warning, good) != warns {
 				f.T.Errorf("restore %s: %q, %v", snapshot, done.Warning, err)
 			}
@@ -186,7 +186,7 @@ func TestRecover_JoinsReplicasFromBeforeAndAfterASwap(t *testing.T) {
 				meshtest.SmallShare(a)
 				task := a.Add("photos", b, meshtest.Daily)
 				time.Sleep(time.Minute)
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "restored"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "restored"}))
 				a.Move("photos", "photos-old")
 				a.Move("restored", "photos")
 				if synced {

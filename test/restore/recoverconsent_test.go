@@ -161,7 +161,7 @@ func TestReplica_ReplacedApplianceIsDistinguishedByID(t *testing.T) {
 
 		old := "photos@nas-a-" + lost.Identity.ID().Short()
 		for replica, want := range map[string]string{"photos@nas-a": "new", old: "old"} {
-			if _, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: replica, As: want}); err != nil {
+			if _, err := b.TryRestore(control.RestoreShare{Share: replica, As: want}); err != nil {
 				t.Fatal(err)
 			}
 			if files, err := b.Fake.Files(want); err != nil || files["one"] != want {

@@ -26,7 +26,7 @@ func TestRestoredShare_IsFollowedOnlyByTasksOfItsOriginal(t *testing.T) {
 				if !isSnapshotLocal {
 					a.MustDeleteSnapshots()
 				}
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: second, As: "photos"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: second, As: "photos"}))
 				a.Write("photos", map[string]string{"two": "after the restore"})
 				a.Trigger(first, false)
 				time.Sleep(3 * time.Minute)
@@ -37,7 +37,7 @@ func TestRestoredShare_IsFollowedOnlyByTasksOfItsOriginal(t *testing.T) {
 					}
 				}
 				b.WantFile(b.NewestPath("photos@nas-a"), "one", "renamed")
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: second, As: "again"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: second, As: "again"}))
 				a.WantFile("again", "two", "after the restore")
 			})
 		})
@@ -52,7 +52,7 @@ func TestRestoredShare_DoesNotReplaceAnotherShareWhoseNameItTakes(t *testing.T) 
 		time.Sleep(time.Minute)
 		a.Fake.HideShare("photos")
 		a.Fake.HideShare("music")
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: music, As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: music, As: "photos"}))
 		time.Sleep(3 * time.Minute)
 		a.WantMention("task run photos-nas-b --full")
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "1")
@@ -65,7 +65,7 @@ func TestRestore_RetriesTheTasksThatMissedTheShare(t *testing.T) {
 	meshtest.WithHandMadeTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.DeleteShares("photos/raw", "photos")
 		time.Sleep(40 * time.Minute) // the retries are now far apart
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "photos"}))
 		a.Write("photos/raw", map[string]string{"one": "after the restore"})
 		a.Overview()
 		time.Sleep(10 * time.Second)

@@ -54,7 +54,7 @@ func restoreWithAKill(t *testing.T, a *lab.Appliance, task string, files int, re
 		a.InPool("echo more >>photos/note")
 		a.Must("sync")
 	}
-	restore := []string{"task", "restore", task, "--snapshot", name, "--as", "restored"}
+	restore := []string{"restore", task, "--at", name, "--as", "restored"}
 	var first sync.WaitGroup
 	first.Go(func() { t.Log(a.Run(restore...)) })
 	a.WaitForCheckpoint()

@@ -43,13 +43,13 @@ func wantResumedFromTarget(a *meshtest.Member, task string, pause time.Duration)
 	a.WantSynced()
 	want, err := a.Fake.Files("photos")
 	a.Check(err)
-	req := control.RestoreTask{Task: task, Snapshot: a.Shown(task).Base, As: "restored"}
+	req := control.RestoreShare{Share: task, At: a.Shown(task).Base, As: "restored"}
 	for _, content := range []string{"second", "third", "fourth"} {
 		time.Sleep(time.Second)
 		a.Write("photos", map[string]string{"one": content})
 		a.WantSynced()
 	}
-	wantResumed(a, pause, func() error { return a.RestoreFromTask(req) })
+	wantResumed(a, pause, func() error { return a.RestoreAs(req) })
 	a.WantExactly("restored", want)
 }
 

@@ -39,7 +39,7 @@ func TestPolicy_RollbackWithRunsBetweenTheSteps(t *testing.T) {
 	a.Stamp("bad", lab.Tree...)
 	a.RunAll()
 
-	a.Must("task", "restore", "photos-nas-b", "--snapshot", good, "--as", "photos-restored")
+	a.Must("restore", "photos-nas-b", "--at", good, "--as", "photos-restored")
 	for _, move := range [][2]string{{"photos", "photos-old"}, {"photos-restored", "photos"}} {
 		reconcile(a)
 		if err := os.Rename(at(move[0]), at(move[1])); err != nil {
@@ -51,7 +51,7 @@ func TestPolicy_RollbackWithRunsBetweenTheSteps(t *testing.T) {
 	lab.MustRun(t, "btrfs", "-q", "subvolume", "delete", at("photos-old/raw/2026"), at("photos-old/raw"), at("photos-old"))
 	reconcile(a)
 
-	b.Must("replica", "restore", "photos@nas-a", "--as", "check")
+	b.Must("restore", "photos@nas-a", "--as", "check")
 	b.WantSameTree("check", a)
 	if got := lab.ReadText(t, filepath.Join(b.Pool.Path(), "check/raw/2026/version")); got != lab.Tree[2]+" 1" {
 		t.Errorf("the replica has %q", got)
@@ -63,8 +63,8 @@ func TestPolicy_RollbackWithRunsBetweenTheSteps(t *testing.T) {
 		t.Errorf("the history has lost %s", good)
 	}
 	for _, r := range lab.Items[control.Replica](b, "replica", "list") {
-		if strings.Contains(b.Must("status", "--verbose"), "replica acknowledge "+r.Address) { // every file was rewritten
-			b.Must("replica", "acknowledge", r.Address)
+		if strings.Contains(b.Must("status", "--verbose"), "acknowledge "+r.Address) { // every file was rewritten
+			b.Must("acknowledge", r.Address)
 		}
 	}
 	a.Must("status", "--check")

@@ -44,9 +44,9 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 	loseShare(a, "photos/cache", "photos")
 
 	for at, commands := range map[*lab.Appliance]map[string][]string{
-		a: {"by-file": {"file", "restore", "photos", "--to", filepath.Join(a.Pool.Path(), "by-file")}},
+		a: {"by-file": {"restore", "photos", "--to", filepath.Join(a.Pool.Path(), "by-file")}},
 		b: {"by-disk": {
-			"replica", "restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", filepath.Join(b.Pool.Path(), "by-disk"),
+			"restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", filepath.Join(b.Pool.Path(), "by-disk"),
 		}},
 	} {
 		for as, args := range commands {
@@ -55,15 +55,15 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 			wantSalvaged(at, as, args...)
 		}
 	}
-	wantSalvaged(b, "by-replica", "replica", "restore", "photos@nas-a", "--as", "by-replica")
+	wantSalvaged(b, "by-replica", "restore", "photos@nas-a", "--as", "by-replica")
 	b.InPool("btrfs subvolume show by-disk")
 
 	// A failed transfer leaves a mark, so status does not suggest the same command again.
-	restore := []string{"task", "restore", "photos-nas-b", "--as", "by-task"}
+	restore := []string{"restore", "photos-nas-b", "--as", "by-task"}
 	a.Refuses(problem.ExitFailure, "--skip-damaged", append(restore, "--allow-missing")...)
 	a.Eventually(lab.Patience, "status suggests --skip-damaged", func() bool {
 		status, _, _ := a.Run("status", "--verbose")
-		return strings.Contains(status, "task restore photos-nas-b --as photos --skip-damaged")
+		return strings.Contains(status, "restore photos-nas-b --as photos --skip-damaged")
 	})
 	wantSalvaged(a, "by-task", restore...)
 }
@@ -82,18 +82,18 @@ func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 	lab.MustRun(t, "mount", "-o", "remount,nodatasum", b.Pool.Path())
 	f.Commit(filesWithOneBad + `; yes "damage in this file" | head -c 20000 >>dir/10bad`)
 	btrfstest.CorruptAt(t, b.Pool, filepath.Join(b.Newest("nas-a", "photos"), "dir/10bad"), 1<<20)
-	b.Refuses(problem.ExitFailure, "dir/10bad", "replica", "verify", "photos@nas-a", "--deep")
+	b.Refuses(problem.ExitFailure, "dir/10bad", "verify", "photos@nas-a", "--deep")
 	loseShare(a, "photos/cache", "photos")
 
 	for at, commands := range map[*lab.Appliance]map[string][]string{
 		a: {
-			"by-task": {"task", "restore", "photos-nas-b", "--as", "by-task"},
-			"by-file": {"file", "restore", "photos", "--to", filepath.Join(a.Pool.Path(), "by-file")},
+			"by-task": {"restore", "photos-nas-b", "--as", "by-task"},
+			"by-file": {"restore", "photos", "--to", filepath.Join(a.Pool.Path(), "by-file")},
 		},
 		b: {
-			"by-replica": {"replica", "restore", "photos@nas-a", "--as", "by-replica"},
+			"by-replica": {"restore", "photos@nas-a", "--as", "by-replica"},
 			"by-disk": {
-				"replica", "restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", filepath.Join(b.Pool.Path(), "by-disk"),
+				"restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", filepath.Join(b.Pool.Path(), "by-disk"),
 			},
 		},
 	} {
@@ -116,7 +116,7 @@ func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 	}
 	c.InPool(`cd photos; sha256sum --quiet -c sums; test ! -e dir/10bad`)
 	c.Must("task", "run", "photos-nas-b", "--wait")
-	b.Must("replica", "verify", "photos@nas-c", "--deep")
+	b.Must("verify", "photos@nas-c", "--deep")
 }
 
 //test:full
@@ -131,13 +131,13 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 	const whole = `; test "$(cat dir/raw/file dir/raw/year/file | xargs)" = "raw year"; touch dir/cache/usable frozen/usable
 		test $(stat -c %u dir/cache) = 7`
 
-	a.Must("task", "restore", "photos-nas-b", "--as", "local")
+	a.Must("restore", "photos-nas-b", "--as", "local")
 	a.InPool(`cd local` + whole + `; btrfs subvolume show dir/raw/year; btrfs subvolume show dir/cache; test ! dir -nt frozen`)
-	b.Must("replica", "restore", "photos@nas-a", "--as", "received")
+	b.Must("restore", "photos@nas-a", "--as", "received")
 	b.InPool(`cd received` + whole)
-	a.Must("file", "restore", "photos", "--to", filepath.Join(a.Pool.Path(), "files"))
+	a.Must("restore", "photos", "--to", filepath.Join(a.Pool.Path(), "files"))
 	a.InPool(`cd files` + whole)
-	b.Must("replica", "restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", filepath.Join(b.Pool.Path(), "disk"))
+	b.Must("restore", "photos@nas-a", "--from-disk", b.Pool.Path(), "--as", filepath.Join(b.Pool.Path(), "disk"))
 	b.InPool(`cd disk` + whole + `; btrfs subvolume show dir/raw/year`)
 
 	b.Kill(syscall.SIGTERM)
@@ -146,11 +146,11 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 		btrfs -q subvolume create share; btrfs -q subvolume create share/inner`)
 	b.Start()
 	a.Kill(syscall.SIGTERM)
-	b.Refuses(problem.ExitFailure, "missing: dir/raw/year", "replica", "restore", "photos@nas-a", "--as", "lacking")
+	b.Refuses(problem.ExitFailure, "missing: dir/raw/year", "restore", "photos@nas-a", "--as", "lacking")
 	b.Refuses(problem.ExitFailure, "missing: dir/raw/year",
-		"file", "restore", "photos@nas-a", "--to", filepath.Join(b.Pool.Path(), "lacking"))
+		"restore", "photos@nas-a", "--to", filepath.Join(b.Pool.Path(), "lacking"))
 	b.InPool(`test ! -e lacking; test ! -e .btrmesh/incoming/assembly-left`)
-	b.Must("replica", "restore", "photos@nas-a", "--as", "lacking", "--allow-missing")
+	b.Must("restore", "photos@nas-a", "--as", "lacking", "--allow-missing")
 	b.InPool(`test $(cat lacking/dir/raw/file) = raw; touch lacking/dir/raw/year/usable`)
 }
 
@@ -168,12 +168,12 @@ func TestRestore_FetchesFromPreviousRelease(t *testing.T) {
 	for _, version := range []string{"first", "second"} {
 		a.Stamp(version, lab.NestedSet...)
 		a.RunAll()
-		names = append(names, lab.Items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a")[0].Name)
+		names = append(names, lab.Items[control.Snapshot](b, "snapshot", "list", "photos@nas-a")[0].Name)
 	}
 	loseShare(a, "photos/raw", "photos")
-	a.WantRestored("second", "task", "restore", "photos-nas-b")
-	a.WantRestored("first", "task", "restore", "photos-nas-b", "--snapshot", names[0])
-	a.Refuses(problem.ExitNotFound, names[0], "task", "restore", "photos-nas-b", "--snapshot", "20010101T000000Z", "--as", "none")
+	a.WantRestored("second", "restore", "photos-nas-b")
+	a.WantRestored("first", "restore", "photos-nas-b", "--at", names[0])
+	a.Refuses(problem.ExitNotFound, names[0], "restore", "photos-nas-b", "--at", "20010101T000000Z", "--as", "none")
 }
 
 //test:full
@@ -189,11 +189,11 @@ func TestTaskRestore_FetchesGoodCopyOfDamagedSnapshot(t *testing.T) {
 	a.Must("task", "run", "photos-nas-b", "--wait")
 	btrfstest.Corrupt(t, a.Pool, marker)
 
-	_, hints, _ := b.Run("replica", "verify", "photos@nas-a", "--deep")
-	if !strings.Contains(hints, "on nas-a: sudo btrmesh task restore photos-nas-b") || strings.Contains(hints, "--full") {
+	_, hints, _ := b.Run("verify", "photos@nas-a", "--deep")
+	if !strings.Contains(hints, "on nas-a: sudo btrmesh restore photos-nas-b") || strings.Contains(hints, "--full") {
 		t.Errorf("verify should suggest a restore and no full run:\n%s", hints)
 	}
-	a.Must("task", "restore", "photos-nas-b", "--as", "photos-restored")
+	a.Must("restore", "photos-nas-b", "--as", "photos-restored")
 	if got, err := os.ReadFile(share + "-restored/file"); err != nil || !bytes.Equal(got, content) {
 		t.Fatalf("the restored file has %d bytes, %v", len(got), err)
 	}
@@ -204,5 +204,5 @@ func TestTaskRestore_FetchesGoodCopyOfDamagedSnapshot(t *testing.T) {
 	if run := lab.Items[control.Run](a, "task", "history", "photos-nas-b")[0]; run.StreamBytes > 1<<20 {
 		t.Errorf("the run after the restore sent %d bytes", run.StreamBytes)
 	}
-	b.Must("replica", "verify", "photos@nas-a", "--deep")
+	b.Must("verify", "photos@nas-a", "--deep")
 }

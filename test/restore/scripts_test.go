@@ -14,22 +14,26 @@ import (
 type shareCommand func(a, b *meshtest.Member, share, as string) (on *meshtest.Member, warning string, err error)
 
 var shareCommands = map[string]shareCommand{
-	"replica restore": func(_, b *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
-		done, err := b.RestoreReplica(b.Ctx(), control.RestoreReplica{Replica: share + "@nas-a", As: as})
+	"restore on the target": func(_, b *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
+		done, err := b.TryRestore(control.RestoreShare{Share: share + "@nas-a", As: as})
 		return b, done.Warning, err
 	},
-	"replica promote": func(_, b *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
-		done, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: share + "@nas-a", As: as})
-		return b, done.Warning, err
+	"failover": func(_, b *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
+		req := control.TakeOver{Shares: []string{share}, As: as}
+		done, err := b.TakeOver(req)
+		if req.AllowMissing = err != nil && problem.AsError(err).Code == problem.CodePartMissing; req.AllowMissing {
+			done, err = b.TakeOver(req)
+		}
+		return b, meshtest.WarningsOf(done), err
 	},
-	"task restore": func(a, _ *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
-		warning, err := restoreWithWarning(a, control.RestoreTask{Task: share, As: as})
+	"restore on the source": func(a, _ *meshtest.Member, share, as string) (*meshtest.Member, string, error) {
+		warning, err := restoreWithWarning(a, control.RestoreShare{Share: share, As: as})
 		return a, warning, err
 	},
 }
 
-func restoreWithWarning(m *meshtest.Member, req control.RestoreTask) (warning string, err error) {
-	err = m.RestoreTask(m.Ctx(), req, func(o control.Operation) error {
+func restoreWithWarning(m *meshtest.Member, req control.RestoreShare) (warning string, err error) {
+	err = m.RestoreShare(m.Ctx(), req, func(o control.Operation) error {
 		warning = o.Warning
 		if o.Error != nil {
 			return o.Error
@@ -54,7 +58,7 @@ func TestRestore_WarnsOfPartThatNeverHadATask(t *testing.T) {
 			a.Add("photos", b, 60)
 			time.Sleep(time.Minute)
 			b.WantRefusal(b.TryFailover(a), problem.CodePartMissing)
-			if end := b.Verify(control.VerifyReplica{Deep: true, Restored: true}); end.Error != nil || !strings.Contains(end.Warning, "raw") {
+			if end := b.RehearseRestore("photos@nas-a"); end.Error != nil || !strings.Contains(end.Warning, "raw") {
 				b.T.Errorf("the test restore ended with %v and the warning %q", end.Error, end.Warning)
 			}
 			on, warning, err := restore(a, b, "photos", "copy")
@@ -68,15 +72,15 @@ func TestRestore_WarnsOfPartThatNeverHadATask(t *testing.T) {
 }
 
 //test:race
-func TestPromote_RefusesWithoutPartThatIsCopiedElsewhere(t *testing.T) {
+func TestFailover_RefusesWithoutPartThatIsCopiedElsewhere(t *testing.T) {
 	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
 		a.Add("photos", b, meshtest.Daily)
 		time.Sleep(time.Minute)
 		a.Add("photos/raw", c, meshtest.Daily)
 		time.Sleep(time.Minute)
-		_, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		_, err := b.TakeOverAs("photos@nas-a", "")
 		meshtest.WantCode(b.T, err, problem.CodePartMissing)
-		b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodePartMissing, "raw")
+		b.WantEnd(b.RehearseRestore("photos@nas-a"), problem.CodePartMissing, "raw")
 	})
 }
 
@@ -91,7 +95,7 @@ func TestRestore_ContinuesPastPartWhosePathIsOccupied(t *testing.T) {
 				a.Add(share, b, 60)
 			}
 			time.Sleep(3 * time.Minute)
-			b.WantEnd(b.Verify(control.VerifyReplica{Deep: true, Restored: true}), problem.CodeRestoreIncomplete)
+			b.WantEnd(b.RehearseRestore("photos@nas-a"), problem.CodeRestoreIncomplete)
 			on, _, err := restore(a, b, "photos", "copy")
 			meshtest.WantError(on.T, err, problem.CodeRestoreIncomplete, "raw")
 			on.WantFile("copy", "raw", "file")
@@ -107,7 +111,7 @@ func TestRestore_WarnsOfMassChange(t *testing.T) {
 		time.Sleep(time.Minute)
 		attacked := b.NewestName(a, "docs")
 		wantWarning := func(snapshot, as string, want bool) {
-			warning, err := restoreWithWarning(a, control.RestoreTask{Task: task, Snapshot: snapshot, As: as})
+			warning, err := restoreWithWarning(a, control.RestoreShare{Share: task, At: snapshot, As: as})
 			if err != nil || strings.Contains(warning, good) != want {
 				a.T.Errorf("%s: warning %q, error %v", as, warning, err)
 			}

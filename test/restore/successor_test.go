@@ -76,11 +76,11 @@ func TestSuccessor_TaskAddedByHandContinuesTheInheritedReplica(t *testing.T) {
 func restoreNewerWork(m *meshtest.Member) string {
 	m.T.Helper()
 	warnings := m.Overview().Warnings
-	hint := regexp.MustCompile(`task restore (\S+) --snapshot (\S+) --as (\S+)`).FindStringSubmatch(warnings[0].Hints[0].String())
+	hint := regexp.MustCompile(`restore (\S+) --at (\S+) --as (\S+)`).FindStringSubmatch(warnings[0].Hints[0].String())
 	if hint == nil {
 		m.T.Fatalf("the warnings are %+v", warnings)
 	}
-	m.Check(m.RestoreFromTask(control.RestoreTask{Task: hint[1], Snapshot: hint[2], As: hint[3]}))
+	m.Check(m.RestoreAs(control.RestoreShare{Share: hint[1], At: hint[2], As: hint[3]}))
 	return hint[3]
 }
 
@@ -101,7 +101,7 @@ func TestSuccessor_NewerWorkIsOfferedUntilItIsRestored(t *testing.T) {
 		}
 		c.DeleteShares(restored+"/raw", restored)
 		time.Sleep(time.Minute)
-		wantText(c, c.ConditionsOf(codeNewerWork)[0].Hints[0], "task restore")
+		wantText(c, c.ConditionsOf(codeNewerWork)[0].Hints[0], "restore")
 	})
 }
 

@@ -58,14 +58,14 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 		a.WantCondition(codeNewerWork, true)
 		swap(r.Usb2, r.Usb1)
 
-		var requests []control.AcknowledgeReplica
+		var requests []control.Acknowledge
 		for _, c := range a.ConditionsOf(codeNewerWork) {
 			if !slices.Contains(c.Hints.Strings(), "first plug in nas-a:usb2") {
 				a.T.Errorf("the hints are %q", c.Hints)
 			}
 			words := strings.Fields(c.Hints[len(c.Hints)-2].String()) // the last one gives up the disk
-			request := control.AcknowledgeReplica{Replica: words[4], Snapshot: words[5]}
-			_, err := a.AcknowledgeReplica(a.Ctx(), request)
+			request := control.Acknowledge{Shares: words[3:4], Snapshot: words[5]}
+			_, err := a.Acknowledge(a.Ctx(), request)
 			meshtest.WantError(a.T, err, problem.CodePoolAbsent, "usb2")
 			requests = append(requests, request)
 		}
@@ -74,7 +74,7 @@ func TestNewerWork_HintsNameTheDiskThatIsAway(t *testing.T) {
 		}
 		swap(r.Usb1, r.Usb2)
 		for _, request := range requests {
-			_, err := a.AcknowledgeReplica(a.Ctx(), request)
+			_, err := a.Acknowledge(a.Ctx(), request)
 			a.Check(err)
 		}
 		a.WantCondition(codeNewerWork, false)

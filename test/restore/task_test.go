@@ -35,11 +35,11 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 		}
 		old := a.SnapshotsOf()[0].Name
 		a.Churn("photos", 5) // the source keeps two
-		for as, req := range map[string]control.RestoreTask{
-			"photos-then": {Task: task, As: "photos-then", Snapshot: old},
-			"photos-now":  {Task: task, As: "photos-now"},
+		for as, req := range map[string]control.RestoreShare{
+			"photos-then": {Share: task, As: "photos-then", At: old},
+			"photos-now":  {Share: task, As: "photos-now"},
 		} {
-			if err := a.RestoreFromTask(req); err != nil {
+			if err := a.RestoreAs(req); err != nil {
 				t.Fatalf("%s: %v", as, err)
 			}
 		}
@@ -47,8 +47,8 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 		if err != nil || len(then) != len(first) {
 			t.Errorf("restored: %q, %v, want %q", then, err, first)
 		}
-		meshtest.WantCode(t, a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}), problem.CodeShareExists)
-		err = a.RestoreFromTask(control.RestoreTask{Task: task, As: "x", Snapshot: "20010101T000000Z"})
+		meshtest.WantCode(t, a.RestoreAs(control.RestoreShare{Share: task, As: "photos-then", At: old}), problem.CodeShareExists)
+		err = a.RestoreAs(control.RestoreShare{Share: task, As: "x", At: "20010101T000000Z"})
 		if none, ok := errors.AsType[*problem.Error](err); !ok || none.Code != problem.CodeSnapshotNotFound ||
 			len(none.Facts) != len(b.Committed(a, "photos")) || !slices.Contains(none.Facts, old) {
 			t.Errorf("for an unknown snapshot: %+v", err)
@@ -78,7 +78,7 @@ func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 		a.Churn("photos", 5)
 		b.Volume.Slow(64 << 10)
 		ended := make(chan error)
-		go func() { ended <- a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}) }()
+		go func() { ended <- a.RestoreAs(control.RestoreShare{Share: task, As: "photos-then", At: old}) }()
 		time.Sleep(5 * time.Second)
 		a.Restart()
 		if err := <-ended; err == nil {
@@ -87,7 +87,7 @@ func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 		f.Advance(10 * time.Minute)
 		wantNoRestoreLeftovers(b, a)
 		b.Volume.Slow(0)
-		if err := a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {
+		if err := a.RestoreAs(control.RestoreShare{Share: task, As: "photos-then", At: old}); err != nil {
 			t.Error(err)
 		}
 		time.Sleep(time.Minute)
@@ -115,7 +115,7 @@ func TestRestoreTask_TwoSnapshotsInOneSecond(t *testing.T) {
 		if _, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"}); err != nil {
 			t.Fatal(err)
 		}
-		if err := a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}); err != nil {
+		if err := a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}); err != nil {
 			t.Fatal(err)
 		}
 		if files, err := a.Fake.Files("photos"); err != nil || files["one"] != "changed" {
@@ -130,7 +130,7 @@ func TestRestoreTask_FailsBeforeFirstRun(t *testing.T) {
 		meshtest.PairNodes(a, b)
 		a.NewShare("photos", nil)
 		a.SwitchService(false)
-		err := a.RestoreFromTask(control.RestoreTask{Task: a.Add("photos", b, 60), As: "photos-then"})
+		err := a.RestoreAs(control.RestoreShare{Share: a.Add("photos", b, 60), As: "photos-then"})
 		if err == nil || err.Error() != "photos-nas-b has replicated nothing yet." {
 			f.T.Error(err)
 		}
@@ -145,19 +145,19 @@ func TestRestoreTask_InterruptedRestoreDoesNotAnswerAnother(t *testing.T) {
 			a.Trigger(task, false)
 		}
 		snapshots := b.Committed(a, "photos")
-		first := control.RestoreTask{Task: task, As: "then", Snapshot: snapshots[1].Dir}
-		second := control.RestoreTask{Task: task, As: "then", Snapshot: snapshots[2].Dir}
+		first := control.RestoreShare{Share: task, As: "then", At: snapshots[1].Dir}
+		second := control.RestoreShare{Share: task, As: "then", At: snapshots[2].Dir}
 		b.Volume.Slow(8 << 10)
 		ctx, interrupt := context.WithTimeout(a.Ctx(), 2*time.Second)
 		defer interrupt()
-		if err := a.RestoreTask(ctx, first, func(control.Operation) error { return nil }); err == nil {
+		if err := a.RestoreShare(ctx, first, func(control.Operation) error { return nil }); err == nil {
 			f.T.Fatal("the first restore ended before the interruption")
 		}
-		meshtest.WantCode(f.T, a.RestoreFromTask(second), "operation_running")
+		meshtest.WantCode(f.T, a.RestoreAs(second), "operation_running")
 
 		_, err := a.CancelTask(a.Ctx(), control.CancelTask{Task: task})
 		a.Check(err)
-		a.Check(a.RestoreFromTask(second))
+		a.Check(a.RestoreAs(second))
 		a.WantFile("then", "version", "B")
 	})
 }
@@ -167,7 +167,20 @@ func TestRestoreTask_ReadsFromThePoolOfTheTask(t *testing.T) {
 		a.Write("photos", map[string]string{"one": "newer"})
 		task := a.AddToSecondPool(b)
 		a.ReplaceDisk()
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: task, As: "photos"}))
 		a.WantFile("photos", "one", "newer")
+	})
+}
+
+func TestRestore_TestOnTheSourceLeavesNothing(t *testing.T) {
+	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
+		a.MustDeleteSnapshots()
+		end := a.RehearseRestore("photos")
+		if end.Error != nil || end.Verified.Tested != b.NewestName(a, "photos") || end.Restore.Parts[0].From != "nas-b:tank" {
+			f.T.Errorf("the test ended with %+v", end)
+		}
+		if shares, err := a.Shares(a.Ctx(), control.Where{}); err != nil || len(shares) != 1 {
+			f.T.Errorf("the shares are %+v, %v", shares, err)
+		}
 	})
 }

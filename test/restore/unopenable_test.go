@@ -18,7 +18,7 @@ func TestRestoreTask_FetchesASnapshotThatCannotBeOpenedLocally(t *testing.T) {
 				a.Check(a.Fake.CorruptFile(snap.Path(), "one"))
 			}
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "back"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "back"}))
 		a.WantFile("back", "one", "good")
 	})
 }

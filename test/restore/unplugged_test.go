@@ -60,11 +60,11 @@ func TestUnpluggedDisk_RestoresAskForItAfterTheDataDiskDied(t *testing.T) {
 			a.T.Errorf("the plan has the gaps %+v", gaps)
 		}
 		meshtest.WantError(a.T, recoverOntoNewDisk(a), problem.CodeRunFailed, asksForDisk, "to continue: sudo btrmesh recover")
-		restore := control.RestoreTask{Task: diskTask, As: "photos"}
-		meshtest.WantError(a.T, a.RestoreFromTask(restore), problem.CodePoolAbsent, "pool adopt tank") // the recovery has changed nothing
+		restore := control.RestoreShare{Share: diskTask, As: "photos"}
+		meshtest.WantError(a.T, a.RestoreAs(restore), problem.CodePoolAbsent, "pool adopt tank") // the recovery has changed nothing
 		_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 		a.Check(err)
-		meshtest.WantError(a.T, a.RestoreFromTask(restore), problem.CodePeerUnreachable, asksForDisk)
+		meshtest.WantError(a.T, a.RestoreAs(restore), problem.CodePeerUnreachable, asksForDisk)
 		rollback := control.Rollback{Shares: []string{"photos"}, To: "latest"}
 		meshtest.WantError(a.T, a.TryRollback(rollback).Error, problem.CodePeerUnreachable, asksForDisk)
 		a.WantNoShare("photos")
@@ -91,7 +91,7 @@ func TestUnpluggedDisk_FailsNothingThatItCannotChange(t *testing.T) {
 		a.MustProtect(meshtest.HourlyTo("cloud"))
 		a.WantSynced()
 		unplug(a)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: diskTask, As: "beside"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: diskTask, As: "beside"}))
 		a.WantTree("beside", "1")
 		a.DeleteShares("beside/raw/2026", "beside/raw", "beside")
 		a.MustRecover(everything)

@@ -32,7 +32,7 @@ func TestRestoreTask_HasAPartThatVanishedDuringTheSnapshot(t *testing.T) {
 				c.accident(a)
 				time.Sleep(15 * time.Second)
 
-				a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-nas-b", As: "back"}))
+				a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "back"}))
 				a.WantFile("back", "one", "newer")
 				a.WantFile("back/raw", "two", c.want)
 			})

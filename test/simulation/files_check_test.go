@@ -78,9 +78,9 @@ func (f *filing) checkRetention() {
 func (f *filing) checkRestore() {
 	const restored = "restored"
 	name := f.pick(f.snapshotNames())
-	req := control.RestoreTask{Task: f.taskOf(filedShare), Snapshot: name, As: restored, Tolerance: fileapi.Tolerance{AllowMissing: true}}
+	req := control.RestoreShare{Share: f.taskOf(filedShare), At: name, As: restored, Tolerance: fileapi.Tolerance{AllowMissing: true}}
 	var result control.Operation
-	f.Check(f.RestoreTask(f.Ctx(), req, func(o control.Operation) error {
+	f.Check(f.RestoreShare(f.Ctx(), req, func(o control.Operation) error {
 		result = o
 		return nil
 	}))

@@ -85,7 +85,7 @@ func (o *owners) begin() {
 // step applies one random operation and checks the invariants.
 func (o *owners) step() {
 	acts := []func(){
-		o.addTask, o.restoreTask, o.restoreReplica, o.promote, o.reverse, o.handOver, o.takeBack, o.edit, o.disable, o.enable,
+		o.addTask, o.restoreTask, o.restoreReplica, o.failOverAs, o.failOver, o.handOver, o.takeBack, o.edit, o.disable, o.enable,
 		o.enable, o.trigger, o.cancel, o.verify,
 		o.crashOne, o.restartOne, o.loseOne, o.partition, o.oneWay, o.heal, o.heal, o.unmount, o.fillUp, o.breakOne, o.slowDown, o.repairDisks, o.repairDisks,
 	}
@@ -162,50 +162,50 @@ func (o *owners) newName() string { return fmt.Sprint("share-", len(o.log)) }
 
 func (o *owners) restoreTask() {
 	if m, t, ok := o.task(); ok {
-		req := control.RestoreTask{Task: t.Name, As: o.newName()}
+		req := control.RestoreShare{Share: t.Name, As: o.newName()}
 		for _, target := range o.Nodes {
 			if old, ok := pick(o.random, target.Committed(m, t.Replica())); ok && target.Identity.ID() == t.Target {
-				req.Snapshot = old.Dir
+				req.At = old.Dir
 			}
 		}
-		o.note("%s restores %s %s as %s", m.Name, t.Name, req.Snapshot, req.As)
-		o.note("that ended: %v", m.RestoreFromTask(req))
+		o.note("%s restores %s %s as %s", m.Name, t.Name, req.At, req.As)
+		o.note("that ended: %v", m.RestoreAs(req))
 	}
 }
 
 func (o *owners) restoreReplica() {
 	if m, r, ok := o.replica(); ok {
 		as := o.newName()
-		_, err := m.RestoreReplica(m.Ctx(), control.RestoreReplica{Replica: r, As: as})
+		_, err := m.TryRestore(control.RestoreShare{Share: r, As: as})
 		o.note("%s restores %s as %s: %v", m.Name, r, as, err)
 	}
 }
 
-func (o *owners) promote() {
+func (o *owners) failOverAs() {
 	if m, r, ok := o.replica(); ok {
 		as := o.newName()
-		_, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: r, As: as})
-		o.note("%s promotes %s as %s: %v", m.Name, r, as, err)
+		_, err := m.TakeOverAs(r, as)
+		o.note("%s fails over to %s as %s: %v", m.Name, r, as, err)
 	}
 }
 
-func (o *owners) reverse() {
+func (o *owners) failOver() {
 	if m, r, ok := o.replica(); ok {
-		_, err := m.ReverseReplica(m.Ctx(), control.ReverseReplica{Replica: r, EverySeconds: 60, Pool: "tank"})
-		o.note("%s reverses %s: %v", m.Name, r, err)
+		_, err := m.TakeOverAs(r, "")
+		o.note("%s fails over to %s: %v", m.Name, r, err)
 	}
 }
 
 func (o *owners) handOver() {
 	if m, t, ok := o.task(); ok {
-		_, err := m.HandOver(m.Ctx(), control.TaskRequest{Task: t.Name})
+		err := m.BeginHandover(t.Name)
 		o.note("%s hands over %s: %v", m.Name, t.Name, err)
 	}
 }
 
 func (o *owners) takeBack() {
 	if m, t, ok := o.task(); ok {
-		_, err := m.TakeBack(m.Ctx(), control.TaskRequest{Task: t.Name})
+		_, err := m.UndoHandover(t.Share)
 		o.note("%s takes back %s: %v", m.Name, t.Name, err)
 	}
 }
@@ -251,8 +251,8 @@ func (o *owners) cancel() {
 func (o *owners) verify() {
 	if m, r, ok := o.replica(); ok {
 		var end control.Operation
-		err := m.VerifyReplica(m.Ctx(), control.VerifyReplica{Replica: r, Deep: true}, func(now control.Operation) error {
-			end = now
+		err := m.Verify(m.Ctx(), control.Verify{Share: r, Deep: true}, func(now control.Verified) error {
+			end = now.Operation
 			return nil
 		})
 		o.note("%s verifies %s: %v, %v", m.Name, r, err, end.Error)

@@ -133,8 +133,14 @@ func (h markedHistory) wantShown(holder *lab.Appliance) {
 	}
 
 	holder.AwaitWarning("replica.damaged")
-	music := lab.Items[control.ReplicaSnapshot](holder, "replica", "snapshots", "music@nas-a")
-	if !slices.ContainsFunc(music, func(s control.ReplicaSnapshot) bool { return strings.HasPrefix(s.Problem, "damaged") }) {
+	if holder.Binary != lab.Program(t) {
+		if out := holder.Must("replica", "snapshots", "music@nas-a"); !strings.Contains(out, "damaged") {
+			t.Errorf("%s: no snapshot is marked as damaged: %s", holder.Name, out)
+		}
+		return
+	}
+	music := lab.Items[control.Snapshot](holder, "snapshot", "list", "music@nas-a")
+	if !slices.ContainsFunc(music, func(s control.Snapshot) bool { return strings.HasPrefix(s.Copies[0].Problem, "damaged") }) {
 		t.Errorf("%s: no snapshot is marked as damaged: %+v", holder.Name, music)
 	}
 }
@@ -142,8 +148,8 @@ func (h markedHistory) wantShown(holder *lab.Appliance) {
 // wantRestorable restores the snapshots that the pins of a holder protect.
 func (h markedHistory) wantRestorable(holder *lab.Appliance) {
 	holder.T.Helper()
-	holder.WantRestored("pinned", "replica", "restore", "photos@nas-a", "--snapshot", h.pinned)
-	dir := holder.WantRestored("intact", "replica", "restore", "photos@nas-a", "--snapshot", h.intact)
+	holder.WantRestored("pinned", "restore", "photos@nas-a", "--at", h.pinned)
+	dir := holder.WantRestored("intact", "restore", "photos@nas-a", "--at", h.intact)
 	for i := 1; i <= documents; i++ {
 		if got := lab.ReadText(holder.T, fmt.Sprintf("%s/doc%d", dir, i)); got != fmt.Sprint(i) {
 			holder.T.Errorf("%s: document %d contains %q", holder.Name, i, got)
@@ -188,7 +194,7 @@ func upgradeMarkedHistory(t *testing.T, old lab.Release) {
 	}
 	l.WaitUntilOnline()
 	a.AwaitWarning("guard.mass_change")
-	a.WantRestored("pinned", "task", "restore", "photos-nas-b", "--snapshot", history.pinned)
+	a.WantRestored("pinned", "restore", "photos-nas-b", "--at", history.pinned)
 	a.MakeShares("video")
 	a.Eventually(4*lab.Patience, "the policy is reconciled", func() bool {
 		time.Sleep(time.Second)
@@ -204,7 +210,7 @@ func upgradeMarkedHistory(t *testing.T, old lab.Release) {
 		awaitExpiry(holder, expiring)
 		history.wantShown(holder)
 		history.wantRestorable(holder)
-		holder.WantRestored("upgraded", "replica", "restore", "photos@nas-a")
+		holder.WantRestored("upgraded", "restore", "photos@nas-a")
 	}
 }
 
@@ -224,7 +230,7 @@ func (h markedHistory) upgradeOneByOne(l *lab.Lab) {
 	l.WaitUntilOnline()
 	a.AwaitWarning("guard.mass_change")
 	b.Kill(syscall.SIGTERM) // leaves only the old target to restore from
-	a.WantRestored("intact", "task", "restore", "photos-nas-c", "--snapshot", h.intact)
+	a.WantRestored("intact", "restore", "photos-nas-c", "--at", h.intact)
 	b.Start()
 	l.WaitUntilOnline()
 	replicateVersion(a, "from the new source", b)

@@ -104,7 +104,7 @@ func upgradeOnRockstor(t *testing.T, old lab.Release) {
 
 	lab.UpgradeTogether(source, target)
 	l.WaitUntilOnline()
-	target.Must("replica", "restore", name+"@nas-a", "--as", "restored")
+	target.Must("restore", name+"@nas-a", "--as", "restored")
 	target.WantInPool("restored/version", name+" first")
 	lab.WantIncrement(t, source, target, task, share)
 	if err := target.System.Restart(); err != nil {

@@ -98,7 +98,7 @@ func TestVault_NoticesThatItWasRolledBack(t *testing.T) {
 //test:race
 func TestVault_VerificationComparesWithTheSource(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
-		end := a.Verify(control.VerifyReplica{Deep: true, Restored: true})
+		end := a.RehearseRestore("photos@nas-a")
 		if end.Error != nil || end.Verified.Compared == "" {
 			a.T.Errorf("the verification ends with %+v, want a comparison", end)
 		}

@@ -63,16 +63,16 @@ func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 			a.T.Errorf("the restored file has %q, %v", got, err)
 		}
 		var last control.Operation
-		a.Check(a.RestoreTask(a.Ctx(), control.RestoreTask{Task: "photos-usb", As: "copy"}, keepLast(&last)))
-		wantOtherTip(a, "task restore", last.Warning, drill, vault)
+		a.Check(a.RestoreShare(a.Ctx(), control.RestoreShare{Share: "photos-usb", As: "copy"}, keepLast(&last)))
+		wantOtherTip(a, "restore", last.Warning, drill, vault)
 		a.WantFile("copy", "one", "work")
 
-		promoted, err := b.PromoteReplica(b.Ctx(), control.PromoteReplica{Replica: "photos@nas-a", Dry: control.Dry{DryRun: true}})
+		promoted, err := b.TakeOver(control.TakeOver{Shares: []string{"photos@nas-a"}, Dry: control.Dry{DryRun: true}})
 		b.Check(err)
-		wantOtherTip(b, "replica promote", promoted.Warning, drill, vault)
-		restored, err := a.RestoreReplica(a.Ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "drill"})
+		wantOtherTip(b, "failover", promoted.Shares[0].Warnings, drill, vault)
+		restored, err := a.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "drill"})
 		a.Check(err)
-		wantOtherTip(a, "replica restore", restored.Warning, work, "nas-b:tank")
+		wantOtherTip(a, "restore", restored.Warning, work, "nas-b:tank")
 
 		for _, dry := range []bool{true, false} {
 			done := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: "latest", Dry: control.Dry{DryRun: dry}}))
@@ -81,7 +81,7 @@ func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 		a.WantFile("photos", "one", "work")
 
 		a.WantSynced()
-		_, err = a.AcknowledgeReplica(a.Ctx(), control.AcknowledgeReplica{Replica: "photos@nas-a", Snapshot: drill})
+		_, err = a.Acknowledge(a.Ctx(), control.Acknowledge{Shares: []string{"photos"}, Snapshot: drill})
 		a.Check(err)
 		if warnings := a.RollBack("photos", "latest").Warnings; len(warnings) > 0 {
 			a.T.Errorf("after the acknowledgement, rollback warns %q", warnings)
@@ -137,7 +137,7 @@ func TestDrill_RetentionKeepsTheOtherBranch(t *testing.T) {
 			a.WantSynced()
 			time.Sleep(time.Minute)
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", Snapshot: drill, As: "drill"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", At: drill, As: "drill"}))
 		a.WantFile("drill", "one", "old")
 	})
 }

@@ -65,7 +65,7 @@ func TestRestic_FirstRestoreAfterRewriteAndPruneSucceeds(t *testing.T) {
 			}
 		},
 		"share": func(a *meshtest.Member, snapshot string) {
-			a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "old", Snapshot: snapshot}))
+			a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", As: "old", At: snapshot}))
 			a.WantFile("old", "one", "good")
 		},
 	} {

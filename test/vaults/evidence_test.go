@@ -102,7 +102,7 @@ func TestEvidence_FailedReadCountsUntilACheckDisprovesIt(t *testing.T) {
 		"sheet": func(a *meshtest.Member, add control.AddVault) { a.TryRecoveryTest(control.RecoveryScope{Vault: &add}) },
 		"check": func(a *meshtest.Member, _ control.AddVault) { checkVault(a, "cloud", false) },
 		"verify": func(a *meshtest.Member, _ control.AddVault) {
-			a.Verify(control.VerifyReplica{Deep: true, Restored: true})
+			a.RehearseRestore("photos@nas-a")
 		},
 		"file": func(a *meshtest.Member, _ control.AddVault) {
 			_, _ = a.RestoredFile(fileapi.RestoreFile{Path: "photos@nas-a/one"})

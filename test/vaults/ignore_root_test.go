@@ -79,7 +79,7 @@ func TestIgnore_RollbackLeavesIgnoredFilesAlone(t *testing.T) {
 	a.wantSays(a.protect("--ignore", "#recycle"), "*.iso: 2 files", "/raw/thumbs: 1 file, 4 B", "tagged caches: 1 file", "#recycle matches nothing")
 	first := a.age()
 	a.wantSays(a.Must("status", "--verbose"), "Left out of photos", "*.iso, /tmp, /raw/thumbs")
-	a.Must("replica", "verify", "photos@nas-a")
+	a.Must("verify", "photos@nas-a")
 	a.wantSays(a.output("restore", "photos/big.iso", "--at", first, "--to", t.TempDir()+"/"), "pattern *.iso", "nas-a:tank has it")
 	a.wantSays(a.output("restore", "photos", "--at", first, "--to", t.TempDir()+"/"), "leaves out *.iso")
 
@@ -141,7 +141,7 @@ func TestIgnore_TwoVaultsCompleteEachOther(t *testing.T) {
 	a.Must("recover", "--yes")
 	a.Must("sync")
 	for task, name := range map[string]string{"photos-box": "raw/kept", "photos-other": "raw/thumbs/x"} {
-		a.Must("task", "restore", task, "--snapshot", last, "--as", task)
+		a.Must("restore", task, "--at", last, "--as", task)
 		a.WantInPool(task+"/"+name, "old")
 	}
 	a.Must("restore", "photos", "--yes")
@@ -236,7 +236,7 @@ func TestIgnore_LocalSnapshotsOfADeletedShareStay(t *testing.T) {
 	a.Must("sync")
 	a.InPool("btrfs subvolume delete photos/raw photos")
 	a.Refuses(problem.ExitUsage, "only copy", "task", "disable", "photos-box", "--release", "--yes")
-	a.Must("task", "restore", "photos-box", "--as", "photos")
+	a.Must("restore", "photos-box", "--as", "photos")
 	a.WantInPool("photos/big.iso", "old")
 }
 

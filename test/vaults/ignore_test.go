@@ -95,7 +95,7 @@ func TestIgnore_PartWithoutItsShareKeepsTheLastCopyWithFiles(t *testing.T) {
 		a.ReplaceDisk()
 		_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 		a.Check(err)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "homes-ann-usb", As: "ann"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "homes-ann-usb", As: "ann"}))
 		a.WantFile("ann", "letter", "good")
 	})
 }

@@ -59,7 +59,7 @@ func TestVault_HasOnlyOneWriter(t *testing.T) {
 		a.Check(err)
 		time.Sleep(time.Hour)
 		a.WantShare("photos", "safe", 1)
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", As: "restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", As: "restored"}))
 		a.WantFile("restored", "one", "from the old appliance")
 	})
 }
@@ -113,12 +113,12 @@ func TestVault_RestoresSharesWhoseTasksWereArchived(t *testing.T) {
 		a.Check(err)
 		skipDays(a, 2)
 		recoverFrom(spare, v)
-		restore := control.RestoreReplica{Replica: "photos", As: "photos", Pool: "missing"}
-		if _, err := spare.RestoreReplica(spare.Ctx(), restore); problem.AsError(err).Code != problem.CodePoolNotFound {
+		restore := control.RestoreShare{Share: "photos", As: "photos", Pool: "missing"}
+		if _, err := spare.TryRestore(restore); problem.AsError(err).Code != problem.CodePoolNotFound {
 			a.T.Errorf("restoring into an unknown pool: %v", err)
 		}
 		restore.Pool = ""
-		done, err := spare.RestoreReplica(spare.Ctx(), restore)
+		done, err := spare.TryRestore(restore)
 		if err != nil || done.Path != "/fake/tank/photos" || done.Warning != "" {
 			a.T.Fatalf("restored %+v, %v", done, err)
 		}

@@ -167,7 +167,7 @@ func TestRestic_LostApplianceIsRecovered(t *testing.T) {
 				spare.WantExactly("photos", u.want)
 				spare.WantExactly("photos/raw", map[string]string{"two": "newer"})
 				if !c.deletes {
-					_, err := spare.RestoreReplica(spare.Ctx(), control.RestoreReplica{Replica: "photos", Snapshot: u.first, As: "first"})
+					_, err := spare.TryRestore(control.RestoreShare{Share: "photos", At: u.first, As: "first"})
 					spare.Check(err)
 					spare.WantFile("first", "one", "good")
 					spare.WantFile("first/raw", "two", "good")
@@ -228,7 +228,7 @@ func TestRestic_RewrittenPartStaysInItsShare(t *testing.T) {
 		a.Halt()
 		u.run("rewrite --exclude two --forget")
 		takeOver(spare, u.Vault)
-		_, err := spare.RestoreReplica(spare.Ctx(), control.RestoreReplica{Replica: "photos", Snapshot: u.first, As: "first"})
+		_, err := spare.TryRestore(control.RestoreShare{Share: "photos", At: u.first, As: "first"})
 		spare.Check(err)
 		spare.WantFile("first", "one", "good")
 		spare.WantExactly("first/raw", map[string]string{})

@@ -83,7 +83,7 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	a.Must("vault", "add", "usb", vault, "--key-file", key)
 	a.Must("protect", "--to", "usb", "--yes")
 	a.Must("sync")
-	first := lab.Items[control.ReplicaSnapshot](a, "replica", "snapshots", "photos/raw", "--from", vault, "--key-file", key)[0].Name
+	first := lab.Items[control.Snapshot](a, "snapshot", "list", "photos/raw", "--from", vault, "--key-file", key)[0].Name
 	a.InPool("echo second >photos/raw/note; chmod a-w photos photos/raw")
 	a.Must("sync")
 	a.Kill(syscall.SIGTERM)
@@ -103,7 +103,7 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	}
 	r.wantPhotos()
 	newSheetReader(t, a, a.Pool.Path()+"/home", vault).wantPhotos()
-	a.Must("replica", "restore", "photos", "--from", vault, "--key-file", key, "--as", a.Pool.Path()+"/copy")
+	a.Must("restore", "photos", "--from", vault, "--key-file", key, "--as", a.Pool.Path()+"/copy")
 	lab.WantSame(t, a.Pool.Path()+"/photos/raw", a.Pool.Path()+"/copy/raw")
 
 	r.want(problem.ExitNotFound, "btrmesh file find typo --in photos@nas-a --from "+vault, "restore", "photos/typo", "--to", ".")

@@ -174,7 +174,7 @@ func TestVault_RestoresWhatOnlyItStillHas(t *testing.T) {
 		if got, err := a.RestoredFile(fileapi.RestoreFile{Path: "photos/one", At: first}); got != "good" {
 			a.T.Errorf("the file contains %q, %v; want its first content", got, err)
 		}
-		a.Check(a.RestoreFromTask(control.RestoreTask{Task: "photos-usb", Snapshot: first, As: "restored"}))
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb", At: first, As: "restored"}))
 		a.WantFile("restored/raw", "two", "good")
 
 		a.RollBack("photos", first)
@@ -239,13 +239,11 @@ func sizeOf(t *testing.T, path string) int64 {
 func TestVault_RefusesWhatNeedsBtrfs(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		ctx, replica := a.Ctx(), "photos@"+a.Name
-		all, err := a.Tasks(ctx, control.TasksRequest{})
-		a.Check(err)
-		_, promote := a.PromoteReplica(ctx, control.PromoteReplica{Replica: replica, As: "copy"})
+		_, failover := a.TakeOverAs(replica, "copy")
 		_, samba := a.Samba(ctx, control.SambaRequest{Share: replica})
 		_, relay := a.AddTask(ctx, control.AddTask{Share: replica, To: "usb"})
-		_, handover := a.HandOver(ctx, control.TaskRequest{Task: all[0].Name})
-		for name, err := range map[string]error{"promote": promote, "samba": samba, "relay": relay, "handover": handover} {
+		_, path := a.LocateSnapshot(ctx, control.LocateSnapshot{Replica: replica})
+		for name, err := range map[string]error{"failover": failover, "samba": samba, "relay": relay, "path": path} {
 			if err == nil || !strings.Contains(err.Error(), "the copy is in vault usb") {
 				a.T.Errorf("%s: %v; want a refusal that names the vault", name, err)
 			}

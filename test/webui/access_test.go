@@ -24,11 +24,11 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 	}
 	byMethod := map[string]control.Access{"GET": control.Read, "POST": control.Change}
 	exceptions := map[string]control.Access{
-		"/v1/space/folders":             control.Change,
-		"/v1/debug/goroutines":          control.Change,
-		"/v1/tasks/{task}/conflicts":    control.Change,
-		"/v1/vaults/{vault}/sheet":      control.Change,
-		"/v1/replicas/{replica}/verify": control.Read,
+		"/v1/space/folders":          control.Change,
+		"/v1/debug/goroutines":       control.Change,
+		"/v1/tasks/{task}/conflicts": control.Change,
+		"/v1/vaults/{vault}/sheet":   control.Change,
+		"/v1/verify":                 control.Read,
 	}
 	for _, path := range []string{"", "/snapshots", "/versions", "/find", "/search", "/deleted", "/download", "/diff"} {
 		exceptions["/v1/files"+path] = control.Change
@@ -53,9 +53,9 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 //test:race
 func TestAccess_ReadOnlyVerify(t *testing.T) {
 	meshtest.PairWithTask(t, 3600, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
-		const verify = "/v1/replicas/photos@nas-a/verify"
-		for _, body := range []string{`{"cancel":true}`, `{"deep":true,"restored":true}`} {
-			if got := b.Request(control.Read, "POST", verify, body).Code; got != http.StatusForbidden {
+		const verify = "/v1/verify"
+		for path, body := range map[string]string{verify: `{"cancel":true}`, "/v1/restore": `{"share":"photos@nas-a","test":true}`} {
+			if got := b.Request(control.Read, "POST", path, body).Code; got != http.StatusForbidden {
 				f.T.Errorf("%s: status %d", body, got)
 			}
 		}

@@ -21,7 +21,7 @@ func TestWeb_SyncToOneDisk(t *testing.T) {
 		r.A.Write("photos", map[string]string{"note": "new"})
 		page.Does("/places", "sync", url.Values{"to": {"nas-a:usb1"}})
 		time.Sleep(time.Second)
-		r.A.Check(r.A.RestoreFromTask(control.RestoreTask{Task: "photos-usb1", As: "check"}))
+		r.A.Check(r.A.RestoreAs(control.RestoreShare{Share: "photos-usb1", As: "check"}))
 		r.A.WantFile("check", "note", "new")
 	})
 }

@@ -203,16 +203,17 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 		left.Does("/send", "enable", url.Values{"task": {"photos-nas-b"}})
 
 		right.Does("/receive/photos@nas-a", "restore", url.Values{"as": {"rescued"}})
-		if got := meshtest.Text(t, right.Get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "rescued in pool tank is a writable copy") {
+		got := meshtest.Text(t, right.Get("/receive/photos@nas-a").Body.String())
+		if !strings.Contains(got, "Restored photos as rescued in pool tank") {
 			f.T.Errorf("after a restore: %s", got)
 		}
 		b.NewShare("photos", nil)
-		if got := meshtest.Text(f.T, right.Get("/receive/photos@nas-a?do=promote").Body.String()); !strings.Contains(got, "rename the existing share first") {
-			f.T.Errorf("with a share of that name: %s", got)
-		}
-		if wrong := right.Post("/receive/photos@nas-a", url.Values{"do": {"promote"}, "share": {"photos"}, "typed": {"photo"}}); wrong.Code < 400 {
-			f.T.Errorf("promoted without the name: %d", wrong.Code)
-		}
+		const failover = "/receive/photos@nas-a?do=failover&shares=photos@nas-a"
+		right.WantText(failover, "already has a share")
+		right.WantText(failover+"&as=pictures", "The shares become live on nas-b")
+		left.Does("/shares/tank:photos", "verify", url.Values{})
+		time.Sleep(10 * time.Second)
+		left.WantText("/shares/tank:photos", "equals the source")
 	})
 }
 

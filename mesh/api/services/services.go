@@ -287,7 +287,7 @@ func New(a Appliance) *Set {
 		Inventory: s.Inventory, Tasks: s.Tasks, Policies: s.Policies, Reverts: s.Reverts, Recovery: s.Recovery, Snapshots: s.Snapshots,
 	})
 	s.Verify = verify.New(verify.Deps{
-		Limits: a.Limits, Restores: s.Restores,
+		Limits: a.Limits, Restores: s.Restores, Holders: s.Holders,
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate, Vaults: s.Vaults,
 	})

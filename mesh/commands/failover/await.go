@@ -85,7 +85,7 @@ func (t *takingOver) checkHandedOver() error {
 	if !t.req.Back {
 		next := t.adviser().HandOver(inUse, t.Me, false).Intro("To lose none, first run")
 		if !t.dry { // it is too late for a handover
-			next = hint.Status.AsRoot().On(source).Intro("Keep clients away from it, and see")
+			next = t.keepClientsAway()
 		}
 		t.result.Notices = append(t.result.Notices, restore.Notice{
 			Kind: restore.NotHandedOver, Appliance: source, Names: namesOf(inUse), Next: next,
@@ -95,6 +95,31 @@ func (t *takingOver) checkHandedOver() error {
 	return problem.Errorf(problem.CodeNotHandedOver, "%s has not handed over %s, so its latest changes would be left behind.",
 		source, btrfs.Some(namesOf(inUse))).
 		Hint(t.adviser().HandOver(inUse, t.Me, len(t.req.Shares) == 0))
+}
+
+// warnOfOriginals does the work of awaitSource for relayed replicas, which no handover reaches.
+func (t *takingOver) warnOfOriginals(replicas []inventory.Replica) {
+	source := t.req.Source
+	relayed := seq.Filter(replicas, func(r inventory.Replica) bool { return r.ID.Source != source.ID && r.Promoted == nil })
+	if len(relayed) == 0 {
+		return
+	}
+	if !t.reachable {
+		t.result.Notices = append(t.result.Notices, restore.Notice{Kind: restore.SourceOffline, Appliance: source.Name})
+		return
+	}
+	inUse := seq.Filter(t.treeWith(source).On(source.ID), func(s *sharetree.Share) bool {
+		return s.IsInUse() && slices.ContainsFunc(relayed, func(r inventory.Replica) bool { return r.Newest().ShareUUID == s.Subvolume })
+	})
+	if len(inUse) > 0 {
+		t.result.Notices = append(t.result.Notices, restore.Notice{
+			Kind: restore.NotHandedOver, Appliance: source.Name, Names: namesOf(sharetree.Outermost(inUse)), Next: t.keepClientsAway(),
+		})
+	}
+}
+
+func (t *takingOver) keepClientsAway() hint.Hint {
+	return hint.Status.AsRoot().On(t.req.Source.Name).Intro("Keep clients away from it, and see")
 }
 
 // grantReturn lets the source write the shares that it is handing over, if they came from here.

@@ -7,11 +7,12 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
@@ -29,6 +30,7 @@ import (
 // HandoverRequest selects the shares of a handover.
 type HandoverRequest struct {
 	Target state.Peer
+	Pool   string // on Target; optional
 	// Shares lists local shares. None means those that came from Target in a failover, or if there are no such
 	// shares, all that are replicated to it.
 	Shares []revert.Target
@@ -36,7 +38,11 @@ type HandoverRequest struct {
 
 // Handover returns the work of making shares read-only and sending their last changes.
 func (svc *Service) Handover(req HandoverRequest) revert.Work {
-	job := revert.NewJob("handover", revert.NamesOf(req.Shares), req.Target.ID)
+	type options struct {
+		target certs.ID
+		pool   string
+	}
+	job := revert.NewJob("handover", revert.NamesOf(req.Shares), options{req.Target.ID, req.Pool})
 	return svc.Reverts.NewWork(job, func(ctx context.Context, p restore.Progress, dry bool) (revert.Changes, error) {
 		h := &handingOver{Service: svc, req: req, progress: p, dry: dry}
 		err := h.run(ctx)
@@ -91,7 +97,7 @@ func (h *handingOver) run(ctx context.Context) error {
 		begun[i], err = h.begin(ctx, t, unsent[i])
 		change := revert.Change{Share: t.Share, Pool: t.PoolName, Task: t.Name, Nested: len(begun[i].Nested), Err: err}
 		change.Unchanged = lifecycle.PhaseOf(t) == task.HandedOver && begun[i].Unchanged
-		change.Notices = h.FreezeNotices(begun[i].Share)
+		change.Notices = h.freezeNotices(begun[i].Share)
 		if len(begun[i].Omitted) > 0 && !h.dry {
 			change.Notices = append(change.Notices, restore.Notice{Kind: restore.Omitted, Names: begun[i].Omitted})
 		}
@@ -156,7 +162,7 @@ func (h *handingOver) selectShares(ctx context.Context) ([]*sharetree.Share, err
 // linksOf returns the link to the target of each whole share, with its stored task. A dry run lists the shares that lack one in its result.
 func (h *handingOver) linksOf(ctx context.Context, wanted []*sharetree.Share) (links []sharetree.Link, stored []state.Task, err error) {
 	for _, s := range wanted {
-		if l, isSent := s.HandoverLink(h.req.Target.ID); isSent {
+		if l, isSent := s.HandoverLink(h.req.Target.ID, h.req.Pool); isSent {
 			links = append(links, l)
 		} else if !h.dry {
 			return nil, nil, fmt.Errorf("%s has no task to %s", s.Name, h.req.Target.Name)
@@ -187,7 +193,7 @@ func (h *handingOver) begin(ctx context.Context, t state.Task, unsent bool) (tas
 	if err != nil {
 		return tasks.Handover{}, err
 	}
-	if err := h.CheckStillHeld(ctx, planned); err != nil {
+	if err := h.checkStillHeld(ctx, planned); err != nil {
 		return tasks.Handover{}, err
 	}
 	if h.dry {
@@ -209,8 +215,8 @@ func (h *handingOver) begin(ctx context.Context, t state.Task, unsent bool) (tas
 	return begun, err
 }
 
-// CheckStillHeld fails if the target has lost a subvolume that was handed over earlier, because no run would send it again.
-func (svc *Service) CheckStillHeld(ctx context.Context, planned tasks.Handover) error {
+// checkStillHeld fails if the target has lost a subvolume that was handed over earlier, because no run would send it again.
+func (svc *Service) checkStillHeld(ctx context.Context, planned tasks.Handover) error {
 	members := append([]state.Task{planned.Task}, planned.Nested...)
 	delivered := seq.Filter(members, func(t state.Task) bool { return lifecycle.PhaseOf(t) == task.HandedOver })
 	if len(delivered) == 0 {
@@ -232,8 +238,8 @@ func (svc *Service) CheckStillHeld(ctx context.Context, planned tasks.Handover) 
 			continue
 		}
 		e := problem.Errorf(problem.CodeShareHandedOver, "%s was handed over, but %s no longer has its replica.", t.Share, target)
-		return e.Fact("unless it is in use there, take it back and repeat the handover").
-			Hint(hint.TaskTakeback.For(t.Name))
+		return e.Fact("unless it is in use there, undo and repeat the handover").
+			Hint(step.UndoHandover(t.PoolName + ":" + t.Share))
 	}
 	return nil
 }

@@ -109,12 +109,13 @@ func (t *takingOver) completeStep(ctx context.Context, p *revert.Plan, root inve
 }
 
 // mayDiscardWork reports whether a staged step replaces files with a state that does not descend from the last one that was sent,
-// as after a failover that passed over a damaged snapshot. The same applies if none was sent.
+// as after a failover that passed over a damaged snapshot. The same applies if none was sent, or only through a relay.
 func (t *takingOver) mayDiscardWork(step *revert.Step) bool {
 	isBypassed := func(own state.Task) bool {
 		writer, _ := t.Inventory.Current().Writer(t.Inventory.Task(own).Route())
 		hasSentMore := model.Compare(step.Snapshot.Position(), writer.BasePosition) == model.Diverged
 		return own.Target == t.req.Source.ID && (hasSentMore || own.Base.IsZero())
 	}
-	return step.Files.Replaced+step.Files.Removed > 0 && slices.ContainsFunc(step.Live.Tasks, isBypassed)
+	wasOnlyRelayed := len(step.Live.Tasks) > 0 && !t.sendsToSource(step.Live.Tasks)
+	return step.Files.Replaced+step.Files.Removed > 0 && (wasOnlyRelayed || slices.ContainsFunc(step.Live.Tasks, isBypassed))
 }

@@ -92,7 +92,7 @@ func (svc *Service) leaveTree(ctx context.Context, tree []sharetree.Link, change
 		change.Notices = []restore.Notice{{Kind: restore.UnsentWorkLeft, Appliance: svc.Peers.NameOf(tree[0].Target)}}
 	}
 	left, err := svc.leftBehind(ctx, pool, members)
-	change.Notices = slices.Concat(change.Notices, left, svc.FreezeNotices(members[0].Share))
+	change.Notices = slices.Concat(change.Notices, left, svc.freezeNotices(members[0].Share))
 	return err
 }
 

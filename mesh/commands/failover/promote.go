@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"path"
@@ -9,72 +8,38 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/mesh/cluster/peers"
+	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/facts/inventory"
-	"btrmesh/mesh/facts/sharetree"
 )
 
-// Promote makes the newest intact snapshot of a replica the live share here.
-func (svc *Service) Promote(
-	ctx context.Context, r inventory.Replica, as string, accept restore.Tolerance, dryRun bool,
-) (restore.Restored, error) {
-	if r.Promoted != nil {
-		return restore.Restored{}, alreadyPromoted(r, *r.Promoted)
-	}
-	svc.Inventory.Expire()
-	if _, err := svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil { // to learn of handovers and other promotions
-		return restore.Restored{}, err
-	}
-	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
-	if err != nil {
-		return restore.Restored{}, err
-	}
-	defer leave()
-	o, err := svc.Restores.OrderOfReplica(ctx, pool, r, restore.Request{As: as, Accept: accept.WithUncopied()})
-	if err != nil {
-		return restore.Restored{}, err
-	}
-	o.HandedOver = svc.handedOverIn(r)
-	done, err := svc.promote(ctx, o, dryRun)
-	if e, isKnown := errors.AsType[*problem.Error](err); isKnown && e.Code == problem.CodeShareExists {
-		tree := sharetree.Of(svc.Inventory.Current())
-		replica, _ := tree.Copy(r.Route())
-		e.Hints = append(svc.adviser().InsteadOfPromotion(tree, replica, as), e.Hints...)
-	}
-	return done, err
-}
-
-// promote makes the share of a replica the live one.
-func (svc *Service) promote(ctx context.Context, o *restore.Order, dryRun bool) (restore.Restored, error) {
+// promote makes the share of a replica the live one. Its tasks follow later.
+func (svc *Service) promote(ctx context.Context, o *restore.Order, dryRun bool) (restore.Planned, error) {
 	o.Purpose = restore.ForPromotion
 	p, err := o.PrepareNew(ctx)
 	if err != nil {
-		return restore.Restored{Plan: p.Plan}, err
+		return restore.Planned{Plan: p.Plan}, err
 	}
 	handover, err := svc.checkParts(o.Finder, *o.Replica, p.Choice)
 	if err != nil {
-		return restore.Restored{}, err
+		return restore.Planned{}, err
 	}
 	result := restore.Built{Planned: p}
 	if !dryRun {
-		result, err = o.Assemble(ctx, p, func(a *restore.Assembling) error { return publishPromoted(ctx, a) })
+		result, err = o.Assemble(ctx, p, func(a *restore.Assembling) error { return PublishPromoted(ctx, a) })
 		if err != nil {
-			return restore.Restored{}, err
+			return restore.Planned{}, err
 		}
 		event.ReplicaPromoted(o.Subject, o.As, o.Pool.Name, result.Root.Name).Publish(svc.Log)
 	}
-	done := result.Restored()
-	done.Pool = o.Replica.Pool
-	done.Notices = append(done.Notices, handover...)
-	return done, result.Incomplete(o.As)
+	result.Notices = append(result.Notices, handover...)
+	return result.Planned, result.Incomplete(o.As)
 }
 
-// publishPromoted marks the replicas of a tree, and publishes it. If that fails, the marks lapse with the tree.
-func publishPromoted(ctx context.Context, a *restore.Assembling) error {
+// PublishPromoted marks the replicas of a tree, and publishes it. If that fails, the marks lapse with the tree.
+func PublishPromoted(ctx context.Context, a *restore.Assembling) error {
 	root := *a.Replica
 	for _, one := range a.Placed {
 		r, found := root, true
@@ -119,16 +84,16 @@ func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore
 		if svc.Peers.Get(r.ID.Source).IsAlive() {
 			return nil, problem.Errorf(problem.CodeShareInUse, "the handover of the nested subvolume %s has not finished.", p.Path).
 				Fact("%s may have changes that this replica lacks", r.From).
-				Hint(hint.TaskHandover.For(outer.Name).On(r.From))
+				Hint(step.HandOver(svc.Name(), outer.PoolName+":"+outer.ShareName).On(r.From))
 		}
 		notices = append(notices, restore.Notice{Kind: restore.PartInHandover, Part: p.Path, Appliance: r.From})
 	}
 	return notices, nil
 }
 
-// DefaultEverySeconds is the interval that hints suggest for a replica whose task is unknown.
-const DefaultEverySeconds = 300
+// defaultEverySeconds is the interval of a stand-in whose original task is unknown.
+const defaultEverySeconds = 300
 
 func alreadyPromoted(r inventory.Replica, mark receive.Promotion) error {
-	return fail.AlreadyPromoted(r.Address, mark.At, mark.Share, cmp.Or(r.Record.EverySeconds, DefaultEverySeconds))
+	return fail.AlreadyPromoted(r.Address, mark.At, mark.Share)
 }

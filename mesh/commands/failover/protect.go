@@ -75,9 +75,17 @@ func (t *takingOver) protect(ctx context.Context, r inventory.Replica, change *r
 	source := t.req.Source
 	var others []inventory.Task
 	if !t.reachable && !t.req.Back {
-		others = seq.Filter(t.Holders.Describe(r).Siblings, func(sibling inventory.Task) bool {
+		siblings := t.Holders.Describe(r).Siblings
+		if r.ID.Source != source.ID {
+			siblings = t.tasksAtOrigin(r, source.ID)
+		}
+		others = seq.Filter(siblings, func(sibling inventory.Task) bool {
 			return sibling.Target != t.Me && sibling.Target != source.ID && t.Members.Has(sibling.Target)
 		})
+	}
+	isHome := func(own state.Task) bool { return own.Pool == r.ID.Pool && t.returnsFromRelay(r, own) }
+	if t.req.Back && slices.ContainsFunc(t.table.Tasks, isHome) {
+		return nil, nil // its own tasks have never stopped
 	}
 	isMember := t.Members.Has(source.ID)
 	if isMember {
@@ -95,11 +103,11 @@ func (t *takingOver) protect(ctx context.Context, r inventory.Replica, change *r
 	}
 	var back []state.Task
 	if isMember {
-		err := t.reverse(ctx, r, source, func(reversal Reversal) error {
-			if isExcluded, err := t.isExcluded(r, reversal.Ends); isExcluded || err != nil {
+		err := t.reverse(ctx, r, source, func(part reversal) error {
+			if isExcluded, err := t.isExcluded(r, part.Ends); isExcluded || err != nil {
 				return err
 			}
-			added, err := t.sendBack(ctx, reversal)
+			added, err := t.sendBack(ctx, part)
 			if err == nil {
 				back = append(back, added)
 			}
@@ -155,12 +163,15 @@ func (t *takingOver) reread(ctx context.Context, r inventory.Replica) (inventory
 }
 
 // sendBack returns the task that replicates a subvolume to the source, and adds it if there is none.
-func (t *takingOver) sendBack(ctx context.Context, reversal Reversal) (state.Task, error) {
-	if existing, found, err := t.taskTo(reversal.Ends, t.req.Source.ID); found || err != nil {
+func (t *takingOver) sendBack(ctx context.Context, part reversal) (state.Task, error) {
+	if ctx.Err() != nil {
+		return state.Task{}, context.Cause(ctx)
+	}
+	if existing, found, err := t.taskTo(part.Ends, t.req.Source.ID); found || err != nil {
 		return existing, err
 	}
-	request := tasks.Request{Pool: cmp.Or(reversal.Pool, reversal.Replica.Pool.Name)}
-	ends := t.asStandIn(reversal.Ends)
+	request := tasks.Request{Pool: cmp.Or(part.Pool, part.Replica.Pool.Name)}
+	ends := t.asStandIn(part.Ends)
 	ends.Offline = !t.reachable
 	added, err := t.Tasks.Add(ctx, request, ends, false)
 	if err != nil && !ends.Offline && problem.AsError(err).Code != problem.CodeTaskExists {
@@ -176,11 +187,11 @@ func (t *takingOver) sendBack(ctx context.Context, reversal Reversal) (state.Tas
 
 // sendTo replicates a promoted share to another target of its source.
 func (t *takingOver) sendTo(ctx context.Context, r inventory.Replica, sibling inventory.Task) error {
-	return t.reverse(ctx, r, t.req.Source, func(reversal Reversal) error {
-		if _, found, err := t.taskTo(reversal.Ends, sibling.Target); found || err != nil {
+	return t.reverse(ctx, r, t.req.Source, func(part reversal) error {
+		if _, found, err := t.taskTo(part.Ends, sibling.Target); found || err != nil {
 			return err
 		}
-		ends := t.asStandIn(reversal.Ends)
+		ends := t.asStandIn(part.Ends)
 		ends.Target = state.Peer{ID: sibling.Target, Name: t.Peers.NameOf(sibling.Target)}
 		ends.Settings = sibling.Settings
 		_, err := t.Tasks.Add(ctx, tasks.Request{Pool: sibling.TargetPool}, ends, false)
@@ -189,7 +200,7 @@ func (t *takingOver) sendTo(ctx context.Context, r inventory.Replica, sibling in
 }
 
 func (t *takingOver) asStandIn(ends tasks.Ends) tasks.Ends {
-	ends.Settings.EverySeconds = cmp.Or(ends.Settings.EverySeconds, DefaultEverySeconds)
+	ends.Settings.EverySeconds = cmp.Or(ends.Settings.EverySeconds, defaultEverySeconds)
 	if t.req.Back {
 		ends.Home = certs.ID{}
 	}

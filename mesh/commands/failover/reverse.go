@@ -8,39 +8,28 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
-	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
-// Reversal is a task that replicates a promoted share back to its source, with the settings of the task
-// that wrote the replica.
-type Reversal struct {
-	Replica  inventory.Replica
-	Ends     tasks.Ends
-	Pool     string      // on the source; empty if that no longer has a task for the share
-	Existing *state.Task // that a policy has added or that has resumed by itself, or nil
+// reversal is a task that replicates a promoted share back to its source, with the settings of the source's own task.
+type reversal struct {
+	Replica inventory.Replica
+	Ends    tasks.Ends
+	Pool    string // on the source; empty if that no longer has a task for the share
 }
 
-// Reverse calls add for a promoted share and for the subvolumes that were promoted inside it. The share
-// comes last, so repeating an interrupted command completes it.
-func (svc *Service) Reverse(ctx context.Context, r inventory.Replica, source state.Peer, add func(Reversal) error) error {
-	if _, err := svc.promotedShare(ctx, r); err != nil {
-		return err
-	}
-	if _, err := svc.Inventory.Ask(ctx, source.ID); err != nil {
-		return svc.Contact.Explainer(source.ID, state.Task{}).Explain(err)
-	}
-	return svc.reverse(ctx, r, source, add)
-}
-
-// reverse is like Reverse, but relies on the last report of the source.
-func (svc *Service) reverse(ctx context.Context, r inventory.Replica, source state.Peer, add func(Reversal) error) error {
+// reverse calls add for a promoted share and for the subvolumes that were promoted inside it. The share comes last, so
+// repeating an interrupted command completes it.
+func (svc *Service) reverse(ctx context.Context, r inventory.Replica, source state.Peer, add func(reversal) error) error {
 	nested, err := svc.promotedParts(ctx, r)
 	if err != nil {
 		return err
@@ -49,13 +38,13 @@ func (svc *Service) reverse(ctx context.Context, r inventory.Replica, source sta
 	if len(nested) > 0 {
 		set = r.Promoted.UUID
 	}
-	var reversals []Reversal
+	var reversals []reversal
 	for _, one := range append(nested, r) {
-		reversal, err := svc.planReversal(ctx, one, source, set)
+		planned, err := svc.planReversal(ctx, one, source, set)
 		if err != nil {
 			return err
 		}
-		reversals = append(reversals, reversal)
+		reversals = append(reversals, planned)
 	}
 	for _, inner := range reversals[:len(nested)] {
 		if err := add(inner); err != nil && problem.AsError(err).Code != problem.CodeTaskExists {
@@ -67,11 +56,11 @@ func (svc *Service) reverse(ctx context.Context, r inventory.Replica, source sta
 		return err
 	}
 	// The first run of a part may just have bound the original task to the share.
-	reversal, err := svc.planReversal(ctx, r, source, set)
+	planned, err := svc.planReversal(ctx, r, source, set)
 	if err != nil {
 		return err
 	}
-	return add(reversal)
+	return add(planned)
 }
 
 // promotedParts returns the promoted replicas of the parts of a promoted replica.
@@ -94,35 +83,32 @@ func (svc *Service) promotedParts(ctx context.Context, r inventory.Replica) ([]i
 	return promoted, nil
 }
 
-func (svc *Service) planReversal(ctx context.Context, r inventory.Replica, source state.Peer, set btrfs.UUID) (Reversal, error) {
+func (svc *Service) planReversal(ctx context.Context, r inventory.Replica, source state.Peer, set btrfs.UUID) (reversal, error) {
 	ends, err := svc.promotedShare(ctx, r)
 	if err != nil {
-		return Reversal{}, err
-	}
-	table, err := state.Read(svc.Store, shares.Read)
-	if err != nil {
-		return Reversal{}, err
+		return reversal{}, err
 	}
 	ends.Target = source
 	ends.Home = source.ID
 	ends.Settings = r.Settings()
 	ends.Adjust = func(t *state.Task) { t.Set = set }
-	reversal := Reversal{Replica: r, Ends: ends}
-	for _, t := range table.Tasks {
-		sendsBack := t.Enabled && t.ShareUUID == ends.Origin && t.Target == source.ID
-		record := table.Of(t)
-		isOriginal := len(record.Former) > 0 || record.TookOver.From == source.ID
-		if sendsBack && (t.Policy != "" || isOriginal) {
-			reversal.Existing = &t
-		}
+	planned := reversal{Replica: r, Ends: ends}
+	originals := seq.Filter(svc.Inventory.ReportOf(source.ID).Tasks, func(t inventory.Task) bool { return t.Route() == r.Route() })
+	if r.ID.Source != source.ID {
+		originals = svc.tasksAtOrigin(r, source.ID)
 	}
-	for _, t := range svc.Inventory.ReportOf(source.ID).Tasks {
-		if t.Route() == r.Route() {
-			reversal.Ends.Settings = t.Settings
-			reversal.Pool = t.PoolName
-		}
+	for _, t := range originals {
+		planned.Ends.Settings = t.Settings
+		planned.Pool = t.PoolName
 	}
-	return reversal, nil
+	return planned, nil
+}
+
+// tasksAtOrigin returns the tasks with which an appliance sends the share of a relayed replica to other members.
+func (svc *Service) tasksAtOrigin(r inventory.Replica, origin certs.ID) []inventory.Task {
+	return seq.Filter(svc.Inventory.ReportOf(origin).Tasks, func(t inventory.Task) bool {
+		return t.Share.Subvolume == r.Newest().ShareUUID && t.Kind == lifecycle.Replicate && t.Target != origin && t.Phase != task.Archived
+	})
 }
 
 // promotedShare finds the share that was made from a replica, even if it was renamed.

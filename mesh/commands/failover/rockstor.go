@@ -18,8 +18,8 @@ import (
 	"btrmesh/state"
 )
 
-// FreezeNotices warns if Rockstor will forget a share once it is read-only, and lists the exports that it has now.
-func (svc *Service) FreezeNotices(s btrfs.Share) []restore.Notice {
+// freezeNotices warns if Rockstor will forget a share once it is read-only, and lists the exports that it has now.
+func (svc *Service) freezeNotices(s btrfs.Share) []restore.Notice {
 	if !svc.Rockstor || s.ReadOnly || s.MadeFrom.IsZero() || !restore.IsAtTop(s.Name) {
 		return nil
 	}
@@ -35,12 +35,12 @@ func (svc *Service) FreezeNotices(s btrfs.Share) []restore.Notice {
 	return notices
 }
 
-// IsFreezeNotice reports whether n is from FreezeNotices.
+// IsFreezeNotice reports whether n is from freezeNotices.
 func IsFreezeNotice(n restore.Notice) bool {
 	return n.Kind == restore.RockstorForgets || n.Kind == restore.RockstorExport || n.Kind == restore.RockstorExportsUnread
 }
 
-// freezeNoticesOf is like FreezeNotices for a share that may have no task yet.
+// freezeNoticesOf is like freezeNotices for a share that may have no task yet.
 func (svc *Service) freezeNoticesOf(ctx context.Context, s *sharetree.Share) ([]restore.Notice, error) {
 	if !svc.Rockstor {
 		return nil, nil
@@ -54,11 +54,11 @@ func (svc *Service) freezeNoticesOf(ctx context.Context, s *sharetree.Share) ([]
 	if err != nil {
 		return nil, err
 	}
-	return svc.FreezeNotices(share), nil
+	return svc.freezeNotices(share), nil
 }
 
-// CheckTakeBack fails if Rockstor could not cope with the share of a task becoming writable again.
-func (svc *Service) CheckTakeBack(ctx context.Context, t state.Task) error {
+// checkTakeBack fails if Rockstor could not cope with the share of a task becoming writable again.
+func (svc *Service) checkTakeBack(ctx context.Context, t state.Task) error {
 	if !svc.Rockstor {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -30,16 +31,17 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 	}
 	tree := t.treeWith(t.req.Source)
 	isSelected := func(r inventory.Replica) bool { return t.selectsUnnamed(tree, r) }
-	direct := seq.Filter(all.Items, t.isFromSource)
+	candidates := t.candidates(all.Items)
 	var selected []inventory.Replica
 	if len(t.req.Shares) == 0 {
-		selected = seq.Filter(direct, isSelected)
+		selected = seq.Filter(candidates, isSelected)
 	}
 	for _, name := range t.req.Shares {
-		namesakes := seq.Filter(direct, func(r inventory.Replica) bool { return t.Holders.Describe(r).IsOfShareCalled(name) })
+		namesakes := seq.Filter(candidates, func(r inventory.Replica) bool { return t.Holders.Describe(r).IsOfShareCalled(name) })
 		if len(namesakes) == 0 {
 			return nil, restore.WithGaps(t.errNothing("no replica of "+name), all.Gaps)
 		}
+		namesakes = preferring(namesakes, t.isChosen)
 		if t.req.Back {
 			namesakes = preferring(namesakes, isSelected)
 		}
@@ -59,6 +61,8 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 		return t.shareName(a) == t.shareName(b) && a.NewestEntry().IsOfSameShare(b.NewestEntry().Snapshot)
 	})
 	switch {
+	case len(selected) > 1 && t.req.As != "":
+		return nil, fail.AmbiguousName(t.req.Shares[0], "replica", addressesOf(selected))
 	case len(selected) > 0:
 		return selected, nil
 	case t.req.Back:
@@ -66,6 +70,13 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 	default:
 		return nil, restore.WithGaps(t.errNothing("no replica"), all.Gaps)
 	}
+}
+
+func addressesOf(replicas []inventory.Replica) (addresses []string) {
+	for _, r := range replicas {
+		addresses = append(addresses, r.Address)
+	}
+	return addresses
 }
 
 func (t *takingOver) errNothing(what string) *problem.Error {
@@ -84,6 +95,21 @@ func isOutdated(tree *sharetree.Tree, r inventory.Replica) bool {
 	l, isReported := tree.LinkOf(writer)
 	return isReported && r.Promoted == nil && l.IsOutdated()
 }
+
+// candidates returns the replicas of the source's shares. A relayed one counts if the owner has chosen it, or in a failover of a share
+// that has no direct one.
+func (t *takingOver) candidates(all []inventory.Replica) []inventory.Replica {
+	direct := seq.Filter(all, t.isFromSource)
+	return seq.Filter(all, func(r inventory.Replica) bool {
+		if t.isFromSource(r) || t.isChosen(r) {
+			return true
+		}
+		isOfSameShare := func(other inventory.Replica) bool { return r.NewestEntry().IsOfSameShare(other.NewestEntry().Snapshot) }
+		return !t.req.Back && t.Holders.OriginOf(r) == t.req.Source.ID && !slices.ContainsFunc(direct, isOfSameShare)
+	})
+}
+
+func (t *takingOver) isChosen(r inventory.Replica) bool { return slices.Contains(t.req.Replicas, r.ID) }
 
 // isFromSource reports whether r is the replica of one of the source's own shares.
 func (t *takingOver) isFromSource(r inventory.Replica) bool {

@@ -40,6 +40,11 @@ func toHandOver(tree *sharetree.Tree, me certs.ID, req HandoverRequest) ([]*shar
 		}
 		wanted = append(wanted, movable...)
 	}
+	for _, s := range wanted {
+		if _, isSent := s.HandoverLink(req.Target.ID, req.Pool); req.Pool != "" && !isSent {
+			return nil, errNotReplicated(revert.Target{Share: s.Name}, nil, req.Target.Name+":"+req.Pool)
+		}
+	}
 	if len(wanted) == 0 {
 		return nil, problem.Errorf(problem.CodeTaskNotFound, "no share is replicated to %s.", req.Target.Name).Hint(hint.Status)
 	}

@@ -10,8 +10,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
+	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/pools"
@@ -33,7 +35,11 @@ type TakeoverRequest struct {
 	Source state.Peer
 	Shares []string // SHARE or POOL:SHARE on Source; none means all
 	Back   bool     // the shares belong here, and Source has stood in
+	As     string   // the name of the live share, if Shares has one
 	Accept restore.Tolerance
+
+	// Replicas are the ones that the owner has chosen among the copies of Shares. They may be relayed.
+	Replicas []inventory.ReplicaID
 }
 
 func (req TakeoverRequest) kind() model.ReversionKind {
@@ -48,8 +54,9 @@ func (svc *Service) Takeover(req TakeoverRequest) revert.Work {
 	type options struct {
 		source certs.ID
 		accept restore.Tolerance
+		as     string
 	}
-	job := revert.NewJob(string(req.kind()), req.Shares, options{req.Source.ID, req.Accept})
+	job := revert.NewJob(string(req.kind()), req.Shares, options{req.Source.ID, req.Accept, req.As})
 	return svc.Reverts.NewWork(job, func(ctx context.Context, p restore.Progress, dry bool) (revert.Changes, error) {
 		t := &takingOver{Service: svc, req: req, progress: p, dry: dry, included: map[btrfs.UUID]bool{}}
 		err := t.run(ctx)
@@ -91,6 +98,7 @@ func (t *takingOver) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	t.warnOfOriginals(replicas)
 	var taken []inventory.Replica // corresponds to t.result.Shares
 	for _, r := range replicas {
 		if t.included[r.Newest().ShareUUID] {
@@ -99,6 +107,7 @@ func (t *takingOver) run(ctx context.Context) error {
 		change, err := t.takeOver(ctx, r)
 		change.Share = cmp.Or(change.Share, t.shareName(r))
 		change.Pool = r.Pool.Name
+		change.Replica = r.Address
 		change.Err = err
 		t.result.Shares = append(t.result.Shares, change)
 		taken = append(taken, r)
@@ -155,7 +164,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 		return revert.Change{}, err
 	}
 	defer leave()
-	o, err := t.Restores.OrderOfReplica(ctx, pool, r, restore.Request{As: t.shareName(r), Accept: t.req.Accept})
+	o, err := t.Restores.OrderOfReplica(ctx, pool, r, restore.Request{As: cmp.Or(t.req.As, t.shareName(r)), Accept: t.req.Accept})
 	if err != nil {
 		return revert.Change{}, err
 	}
@@ -183,24 +192,25 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 	switch {
 	case r.Promoted != nil:
 		return t.describePromoted(ctx, pool, r, reversions)
-	case hadShare:
+	case hadShare && cmp.Or(t.req.As, former.Name) == former.Name:
 		return t.inPlace(ctx, o, c, shares, former)
 	}
 	if t.req.Back {
 		o.As = cmp.Or(t.vacatedName(ctx, pool, r), o.As)
 	}
-	name, renamed, err := t.standInName(ctx, o)
-	if err != nil {
-		return revert.Change{}, err
+	var renamed []restore.Notice
+	if t.req.As == "" {
+		if o.As, renamed, err = t.standInName(ctx, o); err != nil {
+			return revert.Change{}, err
+		}
 	}
-	o.As = name
-	o.IsInPlannedShare = t.dry && t.hasShareAround(r.Pool.Name, name)
+	o.IsInPlannedShare = t.dry && t.hasShareAround(r.Pool.Name, o.As)
 	promoted, err := t.promote(ctx, o, t.dry)
 	change := revert.Change{
 		Share: o.As, Path: path.Join(pool.Path, o.As), Nested: restore.CountFound(c.Parts),
-		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Plan: promoted.Plan, Notices: slices.Concat(renamed, promoted.Notices),
+		Snapshot: promoted.Root.Name, Taken: promoted.Root.Taken, Plan: promoted.Plan, Notices: slices.Concat(renamed, promoted.Notices),
 	}
-	return change, restore.WithoutOtherName(err, hint.ReplicaPromote.For(r.Address).Intro("to use another name"))
+	return change, restore.WithoutOtherName(err, step.FailOver("", r.Address).Intro("to use another name"))
 }
 
 // hasShareAround reports whether the result so far has a share in which a name lies.
@@ -210,16 +220,19 @@ func (t *takingOver) hasShareAround(pool, name string) bool {
 }
 
 // describePromoted reports a takeover that has already finished, perhaps unseen after a crash.
-func (svc *Service) describePromoted(
+func (t *takingOver) describePromoted(
 	ctx context.Context, pool *pools.Pool, r inventory.Replica, reversions catalog.Reversions,
 ) (revert.Change, error) {
 	share, err := pool.ShareByUUID(ctx, r.Promoted.UUID)
 	if err != nil {
 		return revert.Change{}, fmt.Errorf("find the promoted share: %w", err)
 	}
+	if t.req.As != "" && t.req.As != share.Name {
+		return revert.Change{}, fail.AlreadyPromoted(r.Address, r.Promoted.At, share.Name)
+	}
 	change := revert.Change{Share: share.Name, Path: share.Path, Unchanged: true}
 	if last, found := reversions.Of(share.UUID); found && last.Kind.IsTakeover() {
-		change.Notices, err = svc.Reverts.ReadInterimPins(ctx, pool, last)
+		change.Notices, err = t.Reverts.ReadInterimPins(ctx, pool, last)
 	}
 	return change, err
 }
@@ -250,8 +263,11 @@ func (t *takingOver) vacatedName(ctx context.Context, pool *pools.Pool, r invent
 
 // continues reports whether the share of a replica was promoted from the replica of a local task.
 func (t *takingOver) continues(r inventory.Replica, own state.Task) bool {
-	if own.Target != r.ID.Source || own.Pool != r.ID.Pool || lifecycle.KindOf(own) != lifecycle.Replicate {
+	if own.Pool != r.ID.Pool || lifecycle.KindOf(own) != lifecycle.Replicate {
 		return false
+	}
+	if own.Target != r.ID.Source {
+		return t.returnsFromRelay(r, own)
 	}
 	newest := r.NewestEntry()
 	record := t.table.Of(own)
@@ -274,6 +290,21 @@ func (t *takingOver) continues(r inventory.Replica, own state.Task) bool {
 	back, isReported := tree.LinkOf(writer)
 	hasStopped := lifecycle.PhaseOf(own) != task.Active && lifecycle.PhaseOf(own) != task.Disabled
 	return hasStopped || (isReported && back.LeadsHome())
+}
+
+// returnsFromRelay reports whether the share of a replica stands in for that of a local task, although only a relay has sent it there.
+func (t *takingOver) returnsFromRelay(r inventory.Replica, own state.Task) bool {
+	if t.table.Of(own).ID != r.NewestEntry().ShareID() || t.sendsToSource(shares.TasksOf(t.table.Tasks, own.ShareUUID)) {
+		return false
+	}
+	tree := t.treeWith(t.req.Source)
+	writer, _ := tree.Writer(r.Route())
+	back, isReported := tree.LinkOf(writer)
+	return isReported && back.LeadsHome()
+}
+
+func (t *takingOver) sendsToSource(tasks []state.Task) bool {
+	return slices.ContainsFunc(tasks, func(own state.Task) bool { return own.Target == t.req.Source.ID })
 }
 
 // promotionOf returns what the target of a local task has last reported about the promotion of its replica.

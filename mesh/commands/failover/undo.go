@@ -80,7 +80,7 @@ func (svc *Service) selectStandIns(ctx context.Context, home state.Peer, names [
 		return nil, fmt.Errorf("list replicas: %w", err)
 	}
 	promoted := map[btrfs.UUID]*inventory.Replica{}
-	for _, r := range seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.ID.Source == home.ID && r.Promoted != nil }) {
+	for _, r := range seq.Filter(replicas.Items, func(r inventory.Replica) bool { return r.Promoted != nil }) {
 		promoted[r.Promoted.UUID] = &r
 	}
 	all := make([][]standIn, len(groups))
@@ -122,7 +122,7 @@ func (svc *Service) undoTree(
 	change.Path = live[0].Path
 	unsent := unsentParts(live, home.Name)
 	hasWork := len(unsent) > 0
-	change.Notices = append(unsent, svc.FreezeNotices(live[0])...)
+	change.Notices = append(unsent, svc.freezeNotices(live[0])...)
 	if !dry {
 		if err := svc.standDown(ctx, pool, tree, live); err != nil {
 			return fmt.Errorf("end the failover of %s: %w", root.Name, err)
@@ -138,7 +138,9 @@ func (svc *Service) undoTree(
 		original, _ := s.share.Original()
 		switch {
 		case i == 0 && original.IsInHandover():
-			change.Notices = append(change.Notices, restore.Notice{Kind: restore.HomeHandedOver, Appliance: home.Name, Task: original.Name})
+			change.Notices = append(change.Notices, restore.Notice{
+				Kind: restore.HomeHandedOver, Appliance: home.Name, Names: []string{original.From.Operand()},
+			})
 		case original.IsStopped():
 			change.Notices = append(change.Notices, restore.Notice{Kind: restore.HomeStopped, Appliance: home.Name, Task: original.Name})
 		}

@@ -131,7 +131,7 @@ func (svc *Service) neededBy(r inventory.Replica, inv *inventory.Inventory, aske
 	case receiving || writer.Phase.Runs():
 		return fail.ReplicaInUse(r.Address, r.From, name)
 	case isMember && r.Promoted != nil && !slices.ContainsFunc(own, replicated):
-		return fail.ReplicaIsParent(r.Address, r.Promoted.Share, r.From, cmp.Or(r.Record.EverySeconds, 300))
+		return fail.ReplicaIsParent(r.Address, r.Promoted.Share, r.From)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ type Tolerance struct {
 	uncopied bool // like Missing, but only for a nested subvolume that was never replicated
 }
 
-// WithUncopied returns the tolerance of a restore, promotion or recovery. A rollback and a takeover are stricter.
+// WithUncopied returns the tolerance of a restore or a recovery. A rollback and a takeover are stricter.
 func (t Tolerance) WithUncopied() Tolerance {
 	t.uncopied = true
 	return t

@@ -52,9 +52,9 @@ func WithoutOtherName(err error, instead hint.Hint) error {
 
 // WithTaskRestore is WithoutOtherName for a command that brings back the share of a task under its own name.
 func WithTaskRestore(err error, t state.Task, which Selector) error {
-	command := hint.TaskRestore.For(t.Name).Intro("to use another name")
+	command := hint.Restore.For(t.Name).Intro("to use another name")
 	if !which.IsNewest() {
-		command = command.With("--snapshot", which.Text)
+		command = command.With("--at", which.Text)
 	}
 	return WithoutOtherName(err, command)
 }
@@ -136,7 +136,7 @@ func (o *Order) prepareWithParents(ctx context.Context) (Planned, error) {
 	for _, outer := range o.Finder.outline().At(o.As).Around() {
 		if _, err := os.Lstat(path.Join(o.Pool.Path, outer.Share)); err != nil && outer.Enabled {
 			return Planned{}, problem.Usage("%s lies in %s, which is gone too. Restore that first.", o.As, outer.Share).
-				Hint(hint.TaskRestore.For(outer.Name).With("--as", outer.Share))
+				Hint(hint.Restore.For(outer.Name).With("--as", outer.Share))
 		}
 	}
 	return o.Prepare(ctx)

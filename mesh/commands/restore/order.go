@@ -126,7 +126,7 @@ func (o *Order) keepersOf(s model.Snapshot) []string {
 	if name, isKept := o.Keepers[s.Origin]; isKept {
 		return []string{name}
 	}
-	if o.Task == nil || (!o.Snapshot.IsNewest() && !o.Finder.needsBase(s)) {
+	if o.Task == nil || o.isDiscarded || (!o.Snapshot.IsNewest() && !o.Finder.needsBase(s)) {
 		return nil
 	}
 	var names []string

@@ -52,7 +52,7 @@ type ReplicaTest struct {
 	IsAssembled bool // from the newest snapshots
 }
 
-// TestReplica does what Restore would do with the newest state of a replica, and discards the share. It leaves missing
+// TestReplica does what RestoreReplica would do with the newest state of a replica, and discards the share. It leaves missing
 // parts and damage to the verification that follows, which reports them in more detail.
 func (svc *Service) TestReplica(ctx context.Context, r inventory.Replica, allowMissing bool, op *operation.Operation) (ReplicaTest, error) {
 	result, err := svc.rehearseReplica(ctx, r, Request{Accept: Tolerance{Missing: true}}, Progress{op})
@@ -69,7 +69,7 @@ func (svc *Service) TestReplica(ctx context.Context, r inventory.Replica, allowM
 	return test, result.checkPlaced(r.Address, allowMissing)
 }
 
-// TestSnapshot is like TestReplica for a chosen snapshot. No verification follows, so it fails whenever Restore would.
+// TestSnapshot is like TestReplica for a chosen snapshot. No verification follows, so it fails whenever a restore would.
 func (svc *Service) TestSnapshot(
 	ctx context.Context, r inventory.Replica, which Selector, allowMissing bool, op *operation.Operation,
 ) (Outcome, error) {

@@ -14,6 +14,7 @@ import (
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -21,53 +22,49 @@ import (
 	"btrmesh/mesh/replication/places"
 )
 
-// Restored describes the share that was made from a replica, or that a dry run would make.
-type Restored struct {
-	Snapshot model.Snapshot
-	Pool     pools.View
-	Nested   int // subvolumes that were restored inside it
-	Plan     Plan
-	Notices  []Notice
-}
-
-// Restore makes a writable share of a snapshot of a replica. req.Snapshot is a name or zero. If damaged
+// RestoreReplica makes a writable share of a snapshot of a replica. req.Snapshot is a name or zero. If damaged
 // files were left out, the error lists them. poolName is optional, and only for a replica in a vault.
-func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Request, poolName string, dryRun bool) (Restored, error) {
+func (svc *Service) RestoreReplica(ctx context.Context, r inventory.Replica, req Request, poolName string, dryRun bool) (Outcome, error) {
 	into, err := svc.poolToRestore(ctx, r, poolName)
 	if err != nil {
-		return Restored{}, err
+		return Outcome{}, err
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, into.UUID, into.Name)
 	if err != nil {
-		return Restored{}, err
+		return Outcome{}, err
 	}
 	defer leave()
 	req.Accept = req.Accept.WithUncopied()
 	o, err := svc.OrderOfReplica(ctx, pool, r, req)
 	if err != nil {
-		return Restored{}, err
+		return Outcome{}, err
 	}
-	done, err := o.restoreReplica(ctx, dryRun)
-	done.Pool = into
-	return done, err
-}
-
-func (o *Order) restoreReplica(ctx context.Context, dryRun bool) (Restored, error) {
 	p, err := o.PrepareNew(ctx)
 	if err != nil || dryRun {
-		return Built{Planned: p}.Restored(), err
+		return p.outcome(), err
 	}
 	result, err := o.create(ctx, p)
 	if err != nil {
-		return Restored{}, err
+		return Outcome{}, err
 	}
 	event.ReplicaRestored(o.Subject, o.As, o.Pool.Name, result.Root.Name).Publish(o.Log)
-	return result.Restored(), result.Incomplete(o.As)
+	return result.outcome(), result.Incomplete(o.As)
 }
 
-// Restored describes b, except for its pool.
-func (b Built) Restored() Restored {
-	return Restored{Snapshot: b.Root, Nested: max(len(b.Placed)-1, 0), Plan: b.Plan, Notices: b.Notices}
+// BestReplica returns the one among the replicas of a share that has the best snapshot for a selector: an intact one, and then the
+// newest. Among equals it prefers a pool to a vault, and then the first.
+func BestReplica(replicas []inventory.Replica, which Selector) inventory.Replica {
+	var commits model.Commits
+	for _, r := range replicas {
+		commits = append(commits, model.Positions(r.History()))
+	}
+	return slices.MinFunc(replicas, func(a, b inventory.Replica) int {
+		first, hasFirst := which.choose(a.History(), Tolerance{})
+		second, hasSecond := which.choose(b.History(), Tolerance{})
+		return cmp.Or(
+			seq.TrueFirst(hasFirst, hasSecond), seq.TrueFirst(first.Root.IsIntact(), second.Root.IsIntact()),
+			commits.Compare(second.Root.Position(), first.Root.Position()).Sign(), seq.TrueFirst(!a.Pool.IsVault(), !b.Pool.IsVault()))
+	})
 }
 
 // poolToRestore returns the pool of r. For a replica in a vault, it returns the given pool, that of the share, or the only one.

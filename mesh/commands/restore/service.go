@@ -5,7 +5,7 @@
 // copies. Commands differ only in the history that they choose from and in the last step: publish, revert or discard. A new
 // rule belongs in findings.go, and its condition in TestPlan_EveryCommandWithEveryCondition.
 //
-// The API calls Service.Restore, Service.RestoreTask and the tests of a replica. The other commands use the steps:
+// The API calls Service.RestoreTask, Service.RestoreReplica and their tests. The other commands use the steps:
 //
 //	Finder          knows the copies, with one Shelf for each replica
 //	Order.Choose    selects the snapshots of the share and its parts

@@ -18,7 +18,7 @@ import (
 
 // Outcome is the result of an operation of this package. It accompanies an error if shares were created.
 type Outcome struct {
-	Snapshot string // that a task restore used
+	Snapshot string // that the restore of one share used
 	Plan     Plan
 	Notices  []Notice
 	Shares   []string // that a recovery has completed, as POOL:NAME
@@ -31,9 +31,6 @@ func (o Outcome) HasUnwritablePlace() bool {
 
 // RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.
 func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) (*operation.Handle[Outcome], error) {
-	if req.As == "" {
-		return nil, errNoName()
-	}
 	j := operation.Job{
 		Kind: "restore", Subject: restoreSubject(t), Options: req.Accept,
 		Description: fmt.Sprintf("the restore of %s as %q", cmp.Or(req.Snapshot.Text, "the newest snapshot"), req.As),
@@ -60,13 +57,39 @@ func (svc *Service) Recreate(ctx context.Context, t state.Task, snapshot string,
 
 // PreviewTaskRestore returns what RestoreTask would do.
 func (svc *Service) PreviewTaskRestore(ctx context.Context, t state.Task, req Request) (Outcome, error) {
-	if req.As == "" {
-		return Outcome{}, errNoName()
-	}
 	return svc.restoreTask(ctx, t, req, Progress{}, true)
 }
 
-func errNoName() error { return problem.Usage("give the name of the restored share with --as.") }
+// TestTask starts to do what RestoreTask would do. It reads every file, and discards the share.
+func (svc *Service) TestTask(ctx context.Context, t state.Task, req Request) (*operation.Handle[Outcome], error) {
+	j := operation.Job{
+		Kind: "restore", Subject: restoreSubject(t), Options: req.Accept,
+		Description: "the test restore of " + cmp.Or(req.Snapshot.Text, "the newest snapshot"),
+		CancelHint:  hint.TaskCancel.For(t.Name),
+	}
+	req.As = t.Share
+	req.Accept = req.Accept.WithUncopied()
+	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, op *operation.Operation) (Outcome, error) {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		pool, leave, err := svc.Pools.Use(ctx, svc.Pools.Of(t.Pool, t.PoolName), cancel)
+		if err != nil {
+			return Outcome{}, err
+		}
+		defer leave()
+		f, err := svc.FindCopiesOf(ctx, pool, t)
+		if err != nil {
+			return Outcome{}, err
+		}
+		o := svc.NewFetcher(f, pool, Progress{op}).OrderOfTask(t, req)
+		o.Purpose = ForTest
+		result, err := o.Rehearse(ctx)
+		if err != nil {
+			return result.outcome(), err
+		}
+		return result.outcome(), result.checkPlaced(t.Share, req.Accept.Missing)
+	})
+}
 
 // RunningRestore returns the running restore of a task, or nil.
 func (svc *Service) RunningRestore(t state.Task) *operation.Handle[Outcome] {

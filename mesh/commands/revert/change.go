@@ -18,6 +18,7 @@ import (
 // Change is what a rollback, handover, failover or failback did to one share, or what a dry run would do.
 type Change struct {
 	Share, Pool, Path string
+	Replica           string // the address of the one that a takeover uses
 	Folder            string // see model.Reversion
 	Nested            int    // subvolumes inside it that are included
 	Unchanged         bool   // an earlier command has done it, or nothing differs

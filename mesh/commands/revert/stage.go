@@ -99,7 +99,8 @@ func (p *Plan) checkRemovals(step *Step) error {
 
 func (p *Plan) restoreBesideHint() hint.Hint {
 	root := p.Root()
-	return hint.TaskRestore.For(root.Live.Tasks[0].Name).With("--snapshot", root.Snapshot.Name).With("--as", strings.ReplaceAll(root.Live.Name, "/", "-")+"-restored")
+	return hint.Restore.For(root.Live.Tasks[0].Name).With("--at", root.Snapshot.Name).
+		With("--as", strings.ReplaceAll(root.Live.Name, "/", "-")+"-restored")
 }
 
 // explain turns the refusals of package btrfs into errors for users.

@@ -7,31 +7,20 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
-	"btrmesh/internal/problem"
-	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 )
 
-// Acknowledge ends the alarms of one local snapshot. Without a name, the subject must have only one such snapshot.
+// Acknowledge ends the alarms of one local snapshot.
 func (svc *Service) Acknowledge(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		if snapshot != "" {
-			item, err := svc.find(ctx, s, list, snapshot, hint.SnapshotAcknowledge)
-			if err != nil {
-				return Change{}, err
-			}
-			list = []catalog.Item{item}
+		item, err := svc.find(ctx, s, list, snapshot, func(replica, name string) hint.Hint {
+			return hint.Acknowledge.For(replica).With("--snapshot", name)
+		})
+		if err != nil {
+			return Change{}, err
 		}
-		alarmed := seq.Filter(list, func(item catalog.Item) bool { return len(alarmsOf(item)) > 0 })
-		if len(alarmed) > 1 {
-			several := problem.Usage("%s has %d alarms. Acknowledge each of them by its snapshot.", s.Name, len(alarmed))
-			for _, item := range alarmed {
-				several = several.Hint(hint.SnapshotAcknowledge.For(s.Name, item.Name))
-			}
-			return Change{}, several
-		}
-		return svc.acknowledge(pool, s, alarmed, dry, model.MassChange, model.AbandonedBranch)
+		return svc.acknowledge(pool, s, []catalog.Item{item}, dry, model.MassChange, model.AbandonedBranch)
 	})
 }
 

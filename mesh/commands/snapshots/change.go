@@ -57,7 +57,7 @@ func (svc *Service) change(ctx context.Context, s Subject, do func(*pools.Pool, 
 
 // find returns the item of list that given selects among all snapshots of s. If only a target has it, the
 // error suggests running command there.
-func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given string, command hint.Hint) (catalog.Item, error) {
+func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given string, command commandOn) (catalog.Item, error) {
 	all, err := svc.list(ctx, s)
 	if err != nil {
 		return catalog.Item{}, err
@@ -65,8 +65,15 @@ func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, gi
 	return svc.findAmong(all.Items, s, list, given, command)
 }
 
+// commandOn returns the hint that runs a command on a snapshot of a replica.
+type commandOn func(replica, snapshot string) hint.Hint
+
+func withOperands(command hint.Hint) commandOn {
+	return func(replica, snapshot string) hint.Hint { return command.For(replica, snapshot) }
+}
+
 // findAmong is like find, for a caller that has listed all snapshots of s.
-func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, given string, command hint.Hint) (catalog.Item, error) {
+func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, given string, command commandOn) (catalog.Item, error) {
 	chosen, err := svc.choose(given, all)
 	if err != nil {
 		return catalog.Item{}, err
@@ -78,7 +85,7 @@ func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, gi
 	holder := svc.Peers.NameOf(held.Holder)
 	return catalog.Item{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
 		chosen.Name, s.Name, holder, held.Pool).
-		Hint(command.For(held.Replica, chosen.Name).On(holder))
+		Hint(command(held.Replica, chosen.Name).On(holder))
 }
 
 func (svc *Service) newPin(kind model.PinKind, terms PinTerms) (model.Pin, error) {

@@ -86,7 +86,7 @@ func (svc *Service) execute(ctx context.Context, pool *pools.Pool, removals []re
 // selectForDeletion returns the items of list that which selects.
 func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []catalog.Item, which Selection) ([]catalog.Item, error) {
 	if which.Snapshot != "" {
-		item, err := svc.find(ctx, s, list, which.Snapshot, hint.SnapshotDelete)
+		item, err := svc.find(ctx, s, list, which.Snapshot, withOperands(hint.SnapshotDelete))
 		if err != nil {
 			return nil, err
 		}

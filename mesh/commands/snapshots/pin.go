@@ -28,7 +28,7 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req PinRequest) (Change,
 		return Change{}, err
 	}
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		item, change, err := svc.findWithCopies(ctx, s, list, req.Snapshot, hint.SnapshotPin)
+		item, change, err := svc.findWithCopies(ctx, s, list, req.Snapshot, withOperands(hint.SnapshotPin))
 		if err != nil {
 			return Change{}, err
 		}
@@ -74,7 +74,7 @@ func (svc *Service) placesWithout(s Subject, change Change) (lacking []model.Gap
 // Unpin removes all pins from a snapshot in the pool of s, and those that its parts and copies got together with it.
 func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		item, change, err := svc.findWithCopies(ctx, s, list, snapshot, hint.SnapshotUnpin)
+		item, change, err := svc.findWithCopies(ctx, s, list, snapshot, withOperands(hint.SnapshotUnpin))
 		if err != nil {
 			return Change{}, err
 		}
@@ -105,7 +105,7 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 
 // findWithCopies is like find, and also returns a Change that has the snapshot's name and its copies in other places.
 func (svc *Service) findWithCopies(
-	ctx context.Context, s Subject, list []catalog.Item, given string, command hint.Hint,
+	ctx context.Context, s Subject, list []catalog.Item, given string, command commandOn,
 ) (catalog.Item, Change, error) {
 	all, err := svc.list(ctx, s)
 	if err != nil {

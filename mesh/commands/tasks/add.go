@@ -43,7 +43,6 @@ type Request struct {
 	NoVerify  bool
 	LocalOnly bool
 
-	MustPreview bool // fail if the first run cannot be previewed
 }
 
 // Added is the result of Add.
@@ -125,10 +124,7 @@ func (svc *Service) add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	}
 	added := Added{Task: planned.Task, TargetPool: nt.remote, Shortens: planned.shortenedKeep()}
 	if !req.LocalOnly && !of.Offline && of.Batch == nil {
-		added.First, added.ForeignBase, err = svc.previewFirstRun(ctx, nt, planned.Task, req.MustPreview || dry)
-	}
-	if err != nil && req.MustPreview {
-		return Added{}, svc.Contact.Explainer(nt.target.ID, planned.Task).Explain(err)
+		added.First, added.ForeignBase, err = svc.previewFirstRun(ctx, nt, planned.Task, dry)
 	}
 	if err != nil {
 		svc.Log.Info("first run not previewed", "share", nt.share.Name, "err", err)

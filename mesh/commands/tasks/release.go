@@ -108,5 +108,5 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 	}
 	return catalog.Plan{}, problem.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
 		Fact("no appliance confirmed an intact copy of its newest state just now").
-		Hint(hint.TaskRestore.For(t.Name).With("--snapshot", refusal.Snapshot).With("--as", as))
+		Hint(hint.Restore.For(t.Name).With("--at", refusal.Snapshot).With("--as", as))
 }

@@ -14,8 +14,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
@@ -163,10 +163,10 @@ func (svc *Service) notRunnable(tx *state.Tx, t state.Task) error {
 	target := svc.Peers.NameOf(t.Target)
 	if _, pending := table.PendingHandover(t); pending {
 		return problem.Errorf(problem.CodeShareHandedOver, "%s is being handed over to %s.", t.Share, target).
-			Hint(hint.TaskHandover.For(t.Name).Intro("to wait for it")).
-			Hint(hint.TaskTakeback.For(t.Name).Intro("to undo it"))
+			Hint(step.HandOver(target, t.PoolName+":"+t.Share).Intro("to wait for it")).
+			Hint(step.UndoHandover(t.PoolName + ":" + t.Share).Intro("to undo it"))
 	}
-	return fail.ShareHandedOver(t.Share, target, table.Of(t).Handover.Began, t.Name)
+	return fail.ShareHandedOver(t.Share, target, table.Of(t).Handover.Began)
 }
 
 // Edited is the result of Edit.

@@ -27,8 +27,13 @@ func (svc *Service) partsOf(ctx context.Context, r inventory.Replica) ([]part, e
 	if err != nil {
 		return nil, fmt.Errorf("list replicas: %w", err)
 	}
-	siblings := seq.Filter(all.Items, func(other inventory.Replica) bool { return other.ID.Source == r.ID.Source })
-	library := replicaLibrary{siblings: siblings, pool: r.ID.Pool, inv: svc.Inventory.Current()}
+	return partsAmong(all.Items, r, svc.Inventory.Current()), nil
+}
+
+// partsAmong is like partsOf with a list of the local replicas.
+func partsAmong(all []inventory.Replica, r inventory.Replica, inv *inventory.Inventory) []part {
+	siblings := seq.Filter(all, func(other inventory.Replica) bool { return other.ID.Source == r.ID.Source })
+	library := replicaLibrary{siblings: siblings, pool: r.ID.Pool, inv: inv}
 	var parts []part
 	for _, p := range nesting.Resolve(r.NewestEntry().Snapshot, library, nesting.Options{Newest: true, AcceptDamage: true}).Parts {
 		switch {
@@ -38,7 +43,7 @@ func (svc *Service) partsOf(ctx context.Context, r inventory.Replica) ([]part, e
 			parts = append(parts, part{Part: p})
 		}
 	}
-	return parts, nil
+	return parts
 }
 
 // replicaLibrary implements nesting.Library for the local replicas of one source.

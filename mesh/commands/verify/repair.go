@@ -27,7 +27,8 @@ const (
 type mode uint8
 
 const (
-	compareOnly mode = iota
+	compareOnly       mode = iota
+	compareDownloaded      // like compareOnly, but also reads the data in a vault
 	testRestore
 	testDownloaded // like testRestore, for a snapshot in a vault that the test has assembled already
 	// repairUnreadable leaves readable data alone: without a checksum, either side may be the wrong one.

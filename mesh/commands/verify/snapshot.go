@@ -8,9 +8,9 @@ import (
 	"btrmesh/mesh/facts/inventory"
 )
 
-// StartSnapshotTest starts to restore a snapshot of a replica and to read all of its files. The source may no longer have an
+// StartRestoreTest starts to restore a snapshot of a replica and to read all of its files. The source may no longer have an
 // older snapshot, so only the newest is also compared.
-func (svc *Service) StartSnapshotTest(
+func (svc *Service) StartRestoreTest(
 	ctx context.Context, r inventory.Replica, which restore.Selector, allowMissing bool,
 ) (*operation.Handle[*Result], error) {
 	if which.IsNewest() || which.Text == r.Newest().Dir {

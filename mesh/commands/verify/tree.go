@@ -31,12 +31,15 @@ const treeSuffix = "\x00tree"
 // ReplicaOf returns the address of the replica that an operation with the given subject was started for.
 // isTree reports whether it covers nested replicas too.
 func ReplicaOf(subject string) (address string, isTree bool) {
-	return strings.CutSuffix(subject, treeSuffix)
+	return strings.CutSuffix(strings.TrimSuffix(subject, copiesSuffix), treeSuffix)
 }
 
-// Check checks a replica and its parts without reading their files. It fails if a newest snapshot is
+// IsOfCopies reports whether an operation with the given subject only starts and follows those on single replicas.
+func IsOfCopies(subject string) bool { return strings.HasSuffix(subject, copiesSuffix) }
+
+// check checks a replica and its parts without reading their files. It fails if a newest snapshot is
 // modified or is known to be damaged.
-func (svc *Service) Check(ctx context.Context, r inventory.Replica, scope Scope) (*Result, error) {
+func (svc *Service) check(ctx context.Context, r inventory.Replica, scope Scope) (*Result, error) {
 	return svc.eachReplica(ctx, r, scope, compareOnly, Quick)
 }
 

@@ -22,7 +22,7 @@ import (
 	"btrmesh/vault/backup"
 )
 
-// verifyInVault hashes the source of a replica's newest snapshot against the vault's trees. A test restore also
+// verifyInVault hashes the source of a replica's newest snapshot against the vault's trees. Unless it is scheduled, it also
 // downloads the snapshot. The repair is the next run, which the resulting mark starts.
 func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *operation.Operation, m mode) (*Result, error) {
 	result, err := checkUnmodified(r)
@@ -45,7 +45,7 @@ func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *o
 		found, err = v.Compare(ctx, newest.Local, pool, original.UUID, read.Store)
 		return err
 	})
-	if err == nil && m == testRestore {
+	if err == nil && (m == testRestore || m == compareDownloaded) {
 		err = v.WriteStream(ctx, io.Discard, vaultpool.Download{Snapshot: newest.Local})
 	}
 	if vaultpool.IsDamage(err) { // the check that this has started marks the snapshots

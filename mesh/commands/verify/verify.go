@@ -30,6 +30,7 @@ import (
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/replication/target"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
@@ -60,6 +61,7 @@ type Deps struct {
 	Gate       *target.Gate
 	Vaults     *vaultpool.Set
 	Restores   *restore.Service
+	Holders    *places.Service
 }
 
 // Service verifies the replicas of an appliance. It is safe for concurrent use.
@@ -80,11 +82,10 @@ func New(d Deps) *Service {
 	return &Service{Deps: d, inherited: make(chan struct{}, 1), recheckedAt: map[inventory.ReplicaID]time.Time{}}
 }
 
-// Start starts to compare a replica and its parts with their source. If restored is set, it compares
-// temporary restores instead.
-func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored bool, scope Scope) (*operation.Handle[*Result], error) {
-	if restored {
-		return svc.startTree(ctx, r, testRestore, scope)
+// startComparison starts to compare a replica and its parts with their source.
+func (svc *Service) startComparison(ctx context.Context, r inventory.Replica, scope Scope) (*operation.Handle[*Result], error) {
+	if r.Pool.IsVault() {
+		return svc.startTree(ctx, r, compareDownloaded, scope)
 	}
 	return svc.startTree(ctx, r, compareOnly, scope)
 }
@@ -100,10 +101,12 @@ func (svc *Service) Running(r inventory.Replica) *operation.Handle[*Result] {
 func jobFor(r inventory.Replica, m mode) operation.Job {
 	j := operation.Job{
 		Kind: "verify", Subject: r.Address, Description: "the verification of " + r.Address,
-		CancelHint: hint.ReplicaVerify.For(r.Address).Switch("--cancel"),
+		CancelHint: hint.Verify.For(r.Address).Switch("--cancel"),
 	}
 	switch m {
 	case compareOnly, repairUnreadable:
+	case compareDownloaded:
+		j.Options = m // a scheduled verification downloads nothing
 	case repairContent:
 		j.Kind = "repair"
 		j.Description = "the repair of " + r.Address
@@ -315,7 +318,11 @@ func (svc *Service) runComparison(ctx context.Context, r inventory.Replica, c *c
 }
 
 func (svc *Service) explain(r inventory.Replica, err error) error {
-	return svc.Contact.Explainer(r.ID.Source, state.Task{}).Explain(err)
+	return svc.explainAt(r.ID.Source, err)
+}
+
+func (svc *Service) explainAt(peer certs.ID, err error) error {
+	return svc.Contact.Explainer(peer, state.Task{}).Explain(err)
 }
 
 // runWithRetries runs the comparison and resumes it after a lost connection. It gives up after
@@ -358,7 +365,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 		}
 		if d.What == digest.DamagedThere && !isRelayed && len(fileHints) < maxFileHints {
 			file := shell.EscapePath(r.ShareName() + "/" + d.Path)
-			fileHints = append(fileHints, hint.FileRestore.For(file).Switch("--overwrite").On(r.From))
+			fileHints = append(fileHints, hint.Restore.For(file).Switch("--overwrite").Switch("--force").On(r.From))
 		}
 	}
 	if repairErr != nil { // among the file names, because it may contain one
@@ -368,7 +375,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 		hints = append(hints, hint.ReplicaRepair.For(r.Address))
 	}
 	if at[digest.DamagedHere] {
-		fault = append(fault, fmt.Sprintf("the replica is damaged in pool %s on this appliance", r.Pool.Name))
+		fault = append(fault, fmt.Sprintf("the replica is damaged in pool %s on %s", r.Pool.Name, svc.Peers.NameOf(svc.Me)))
 		hints = append(hints, hint.Shell("sudo btrfs scrub start %s", r.Pool.Path))
 	}
 	switch {
@@ -377,7 +384,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 		hints = append(hints, hint.ReplicaRepair.For(writer.ShareName).On(r.From))
 	case at[digest.DamagedThere]:
 		fault = append(fault, "the source is damaged on the disks of "+newest.SourceName)
-		hints = append(hints, hint.TaskRestore.For(newest.Task).With("--as", r.Share+"-restored").On(r.From))
+		hints = append(hints, hint.Restore.For(newest.Task).With("--as", r.Share+"-restored").On(r.From))
 	default: // a full run cannot read a damaged source
 		hints = append(hints, fullRunHint(r))
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"os/user"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -83,8 +84,8 @@ func IsRoot(ctx context.Context) bool {
 // privileged is a request whose options may need more access than its route.
 type privileged interface{ access() Access }
 
-func (r VerifyReplica) access() Access {
-	if r.Restored || r.Cancel {
+func (r Verify) access() Access {
+	if r.Cancel {
 		return Change
 	}
 	return Read
@@ -94,20 +95,29 @@ func (r VerifyReplica) access() Access {
 // do not get those names, because file permissions may hide them.
 type redacter interface{ redact() }
 
-func (o *Operation) redact() {
+func (o *Operation) redact() { o.Error = withoutFileNames(o.Error) }
+
+func (v *Verified) redact() {
+	v.Operation.redact()
+	v.Copies = slices.Clone(v.Copies)
+	for i, c := range v.Copies {
+		v.Copies[i].Error = withoutFileNames(c.Error)
+	}
+}
+
+func withoutFileNames(e *problem.Error) *problem.Error {
 	const hidden = "file names are shown only to root and group " + changeGroup
-	if o.Error == nil || o.Error.Code != problem.CodeReplicaDamaged || len(o.Error.Facts) == 0 {
-		return
+	if e == nil || e.Code != problem.CodeReplicaDamaged || len(e.Facts) == 0 {
+		return e
 	}
-	if o.Error.Args["found"] == "" { // its facts list the files that an earlier verification has marked
-		redacted := *o.Error
+	if e.Args["found"] == "" { // its facts list the files that an earlier verification has marked
+		redacted := *e
 		redacted.Facts = []string{hidden}
-		o.Error = &redacted
-		return
+		return &redacted
 	}
-	args := maps.Clone(o.Error.Args)
+	args := maps.Clone(e.Args)
 	args["found"] = hidden
-	o.Error = problem.Explain(o.Error.Code, args).Hint(o.Error.Added().Without(hint.FileRestore)...)
+	return problem.Explain(e.Code, args).Hint(e.Added().Without(hint.Restore)...)
 }
 
 // WithFileNames returns r with the file that it failed at, if the request of ctx comes from an administrator.

@@ -44,6 +44,8 @@ type Routine struct {
 type Acknowledge struct {
 	Shares []string `json:"shares,omitempty"` // with their nested subvolumes; none means all
 	From   string   `json:"from,omitempty"`   // only the shares of this appliance
+	// Snapshot ends only the alarms of that snapshot, of either kind. It needs exactly one share, task or replica.
+	Snapshot string `json:"snapshot,omitempty"`
 	// NewerWork ends the alarms about work that a restore left out instead. Retention may then delete it.
 	NewerWork bool `json:"newer_work,omitempty"`
 	// Routine also declares changes of up to twice the size normal for Shares, which must not be empty.

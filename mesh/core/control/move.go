@@ -28,10 +28,13 @@ type Rollback struct {
 
 // TakeOver makes the shares of another appliance live on this one, in a failover or a failback.
 type TakeOver struct {
-	Shares []string `json:"shares,omitempty"`
-	All    bool     `json:"all,omitempty"`  // instead of Shares
-	From   string   `json:"from,omitempty"` // optional if only one appliance has replicas of Shares here
+	Shares []string `json:"shares,omitempty"` // or the addresses of their replicas
+	All    bool     `json:"all,omitempty"`    // instead of Shares
+	From   string   `json:"from,omitempty"`   // optional if only one appliance has replicas of Shares here
+	// As is the name of the live share, if Shares has one. Only a failover accepts it.
+	As string `json:"as,omitempty"`
 	fileapi.Tolerance
+	fileapi.Bandwidth
 	Dry
 }
 
@@ -39,7 +42,9 @@ type TakeOver struct {
 type HandOverShares struct {
 	Shares []string `json:"shares,omitempty"`
 	All    bool     `json:"all,omitempty"` // instead of Shares: those that came from To in a failover, or else all that go there
-	To     string   `json:"to"`
+	To     string   `json:"to,omitempty"`  // APPLIANCE, or APPLIANCE:POOL if it has several copies
+	// Undo makes shares writable again that have not been taken over. To is optional, and no Shares mean all.
+	Undo bool `json:"undo,omitempty"`
 	// ForGood ends a failover to To instead: the old shares become read-only, their tasks stop, and nothing is sent.
 	ForGood bool `json:"for_good,omitempty"`
 	Dry
@@ -51,8 +56,9 @@ const (
 	KindHandover = "handover"
 	KindFailover = "failover"
 	KindFailback = "failback"
-	KindUndo     = "undo"  // of a failover
-	KindLeave    = "leave" // see HandOverShares.ForGood
+	KindUndo     = "undo"     // of a failover
+	KindTakeBack = "takeback" // see HandOverShares.Undo
+	KindLeave    = "leave"    // see HandOverShares.ForGood
 )
 
 // ShareOperation is the progress of a rollback, handover, failover or failback. The last item of its stream has
@@ -71,7 +77,8 @@ type ShareOperation struct {
 // ShareChange is what a ShareOperation did to one share, or would do.
 type ShareChange struct {
 	Share     string `json:"share"`
-	Folder    string `json:"folder,omitempty"` // a rollback changes only this directory in Share
+	Replica   string `json:"replica,omitempty"` // from which a failover or failback takes it
+	Folder    string `json:"folder,omitempty"`  // a rollback changes only this directory in Share
 	Pool      string `json:"pool,omitempty"`
 	Path      string `json:"path,omitempty"`
 	Nested    int64  `json:"nested,omitempty"`    // subvolumes inside it that are included

@@ -5,9 +5,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/files/fileapi"
-	"btrmesh/internal/hint"
-	"btrmesh/internal/problem"
 )
 
 // Replica describes a replica stored on this appliance.
@@ -55,51 +52,16 @@ type MassChange struct {
 	PinnedUntil time.Time `json:"pinned_until"` // by the target's clock
 }
 
-// AcknowledgeReplica ends the alarm of one snapshot of a local replica, or else all of its mass-change
-// warnings. The snapshots from before a mass change stay pinned.
-type AcknowledgeReplica struct {
-	Replica  string `json:"-" query:"replica"`
-	Snapshot string `json:"snapshot,omitempty"`
-	Dry
-}
-
-// SnapshotsRequest lists the snapshots of a local replica, newest first, or only the one named by Snapshot.
-// Both names may be unique prefixes.
-type SnapshotsRequest struct {
+// LocateSnapshot asks for the directory of a snapshot of a local replica. Snapshot is a name or a time, and defaults to the newest.
+type LocateSnapshot struct {
 	Replica  string `json:"-" query:"replica"`
 	Snapshot string `json:"-" query:"snapshot"`
 }
 
-// ReplicaSnapshot is one committed snapshot of a replica.
-type ReplicaSnapshot struct {
-	Name            string    `json:"snapshot"`
-	TakenAt         time.Time `json:"taken_at"` // by the source's clock
-	CommittedAt     time.Time `json:"committed_at"`
-	Run             uint64    `json:"run"`
-	ReferencedBytes *int64    `json:"referenced_bytes,omitempty"` // known where the pool has quotas
-	KeptBy          []string  `json:"kept_by,omitempty"`          // retention rules that keep it
-	Problem         string    `json:"problem,omitempty"`          // why it cannot be used as it is
-	Path            string    `json:"path"`
-}
-
-// RestoreReplica creates the writable share As from a snapshot of a replica. Snapshot defaults to the newest.
-type RestoreReplica struct {
-	Replica  string `json:"-" query:"replica"`
-	Snapshot string `json:"snapshot,omitempty"`
-	As       string `json:"as"`
-	Pool     string `json:"pool,omitempty"` // of the new share, if the replica is in a vault
-	fileapi.Tolerance
-	fileapi.Bandwidth
-	Dry
-}
-
-// PromoteReplica turns a local replica into the live share. As defaults to the share's name on the source.
-type PromoteReplica struct {
-	Replica string `json:"-" query:"replica"`
-	As      string `json:"as,omitempty"`
-	fileapi.Tolerance
-	fileapi.Bandwidth
-	Dry
+// SnapshotPath is the response to LocateSnapshot.
+type SnapshotPath struct {
+	Snapshot string `json:"snapshot"`
+	Path     string `json:"path"`
 }
 
 // DeleteReplica deletes a local replica and all its snapshots. The name must not be abbreviated. Pool selects
@@ -125,51 +87,6 @@ type DeletedReplica struct {
 	History *HistoryChange `json:"history,omitempty"`
 }
 
-// ReverseReplica adds a task that replicates a promoted share back to its old source. Pool is a pool on that
-// appliance and defaults to the pool of the old share.
-type ReverseReplica struct {
-	Replica      string `json:"-" query:"replica"`
-	Pool         string `json:"pool,omitempty"`
-	EverySeconds int64  `json:"every_seconds"`
-	Dry
-}
-
-// ReversedReplica is the task that sends a promoted share back, and its first run.
-type ReversedReplica struct {
-	Task          *Task  `json:"task,omitempty"`
-	Base          string `json:"base,omitempty"` // common snapshot; empty if there is none or it is not yet known
-	EstimateBytes *int64 `json:"estimate_bytes,omitempty"`
-	Resumed       bool   `json:"resumed,omitempty"` // the task existed before and continues with this share
-	Plan          *Plan  `json:"plan,omitempty"`
-}
-
-// RestoredShare describes the share that a restore or promotion created, or would create.
-type RestoredShare struct {
-	Appliance string    `json:"appliance"`
-	Replica   string    `json:"replica"`
-	Source    string    `json:"source"`
-	Task      string    `json:"task,omitempty"` // the task on the source
-	Snapshot  string    `json:"snapshot"`
-	TakenAt   time.Time `json:"taken_at"`
-	Share     string    `json:"share"`
-	Pool      string    `json:"pool"`
-	Path      string    `json:"path"`
-
-	EverySeconds int64     `json:"every_seconds,omitempty"` // interval of that task
-	SourceOnline bool      `json:"source_online,omitempty"`
-	SourceSeenAt time.Time `json:"source_seen_at,omitzero"` // if it is not online
-	Warning      string    `json:"warning,omitempty"`       // known defects of the snapshot
-	Nested       int64     `json:"nested,omitempty"`        // number of nested subvolumes that it includes
-	Plan         *Plan     `json:"plan,omitempty"`
-
-	SourceRemoved bool `json:"source_removed,omitempty"` // the source is no longer a member
-	HandedOver    bool `json:"handed_over,omitempty"`    // the source has stopped writes and sent its last changes
-
-	Restore  *RestorePlan `json:"restore_plan,omitempty"`
-	Next     hint.List    `json:"next,omitempty"`
-	CopyHint hint.Hint    `json:"copy_hint,omitzero"` // the command that gives a promoted share its first task
-}
-
 // Conflicts lists the files of a share that changed since the newest common snapshot. Files may be truncated;
 // Count is the total.
 type Conflicts struct {
@@ -187,82 +104,4 @@ type ConflictFile struct {
 	New        bool      `json:"new,omitempty"`
 	Bytes      int64     `json:"bytes"`
 	ModifiedAt time.Time `json:"modified_at"`
-}
-
-// Operation is the progress of a long-running job other than a run, such as a verification. In a stream, only
-// the last item has EndedAt set.
-type Operation struct {
-	Kind           string         `json:"kind"`               // such as verify, repair, restore or rollback
-	Subject        string         `json:"subject"`            // for example, the replica's name
-	Snapshot       string         `json:"snapshot,omitempty"` // that a restore was asked for
-	Warning        string         `json:"warning,omitempty"`  // how the result falls short
-	Step           string         `json:"step,omitempty"`     // the part that is in progress
-	StartedAt      time.Time      `json:"started_at"`
-	EndedAt        time.Time      `json:"ended_at,omitzero"`
-	DoneBytes      int64          `json:"done_bytes"`
-	BytesPerSecond *float64       `json:"bytes_per_second,omitempty"` // over about 10 s
-	Verified       *Verification  `json:"verified,omitempty"`
-	Checked        *VaultCheck    `json:"checked,omitempty"`
-	Pruned         *VaultPrune    `json:"pruned,omitempty"`
-	Error          *problem.Error `json:"error,omitempty"` // why it failed, or what it found wrong
-
-	Restore *RestorePlan `json:"restore_plan,omitempty"` // at the end of a restore of shares
-	// WarningList has the warnings that Warning joins. Only restores and recoveries set it.
-	WarningList []string  `json:"warning_list,omitempty"`
-	Next        hint.List `json:"next,omitempty"`
-	// ReplicationWaits is set at the end of a recovery if a place of its shares cannot be written. A warning names it.
-	ReplicationWaits bool `json:"replication_waits,omitempty"`
-}
-
-// Verification is the result of a successful verification. Its counts include the nested replicas.
-type Verification struct {
-	Snapshots int64  `json:"snapshots"`           // read-only, with the UUIDs that were recorded
-	Compared  string `json:"compared,omitempty"`  // snapshot whose contents match the source
-	ReadBytes int64  `json:"read_bytes,omitzero"` // bytes read from the compared snapshots
-	Tested    string `json:"tested,omitempty"`    // older snapshot that was restored and read instead
-	// Spoilt lists older snapshots that changed after they were received.
-	Spoilt []Condition `json:"spoilt,omitempty"`
-	Repair Repair      `json:"repair,omitzero"` // zero if nothing was repaired
-	// Nested lists the replicas of nested subvolumes that were included.
-	Nested []NestedVerification `json:"nested,omitempty"`
-}
-
-// NestedVerification is the result for the replica of a nested subvolume.
-type NestedVerification struct {
-	Replica  string `json:"replica"`
-	Compared string `json:"compared,omitempty"`
-	Repair   Repair `json:"repair,omitzero"`
-}
-
-// VerifyScope limits a verification or repair. By default it covers each nested subvolume that a restore
-// would return. The test of a restore also fails if one has no replica.
-type VerifyScope struct {
-	NoNested     bool `json:"no_nested,omitempty"`     // cover only the given replica
-	AllowMissing bool `json:"allow_missing,omitempty"` // that test passes over such subvolumes
-}
-
-// Repair counts the data that was replaced with the source's.
-type Repair struct {
-	Files        int64 `json:"files"`
-	FetchedBytes int64 `json:"fetched_bytes"`
-}
-
-// RepairReplica verifies a local replica and commits a corrected copy of its newest snapshot if that is
-// damaged. It attaches to a repair in progress. VerifyReplica.Cancel stops it.
-type RepairReplica struct {
-	Replica string `json:"-" query:"replica"`
-	VerifyScope
-}
-
-// VerifyReplica starts verifying a local replica, or attaches to a verification in progress. Deep reads the
-// whole newest snapshot on both sides and compares them. Cancel stops the verification.
-type VerifyReplica struct {
-	Replica string `json:"-" query:"replica"`
-	Deep    bool   `json:"deep,omitempty"`
-	// Restored compares a temporary restored copy instead. It requires Deep.
-	Restored bool `json:"restored,omitempty"`
-	Cancel   bool `json:"cancel,omitempty"`
-	// Snapshot is the name or time of the snapshot to restore. It requires Restored, and excludes NoNested.
-	Snapshot string `json:"snapshot,omitempty"`
-	VerifyScope
 }

@@ -3,8 +3,22 @@ package control
 import (
 	"time"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
 )
+
+// RestoreShare creates the writable share As from a snapshot. Share is a local share, a task or a local replica. For a share or
+// task, it searches all places.
+type RestoreShare struct {
+	Share string `json:"share"`
+	As    string `json:"as,omitempty"`
+	At    string `json:"at,omitempty"`   // a time or the name of a snapshot; the default is the newest intact one
+	Pool  string `json:"pool,omitempty"` // of the new share, if there is a choice
+	Test  bool   `json:"test,omitempty"` // instead of As: read the restored files, and discard them
+	fileapi.Tolerance
+	fileapi.Bandwidth
+	Dry
+}
 
 // RestorePlan describes a restore of whole shares. Every such command has one, in its dry run and in its result.
 type RestorePlan struct {

@@ -94,6 +94,8 @@ var (
 	RouteRecoveryPreview  = Route[Recover, RecoveryPlan]{"POST", "/v1/recover/preview", Change, "recover.plan"}
 	RouteRecoveryTest     = Route[Recover, RecoveryTest]{"POST", "/v1/recover/test", Change, "recover.test"}
 
+	RouteRestore        = Route[RestoreShare, Operation]{"POST", "/v1/restore", Change, "restore"}
+	RouteVerify         = Route[Verify, Verified]{"POST", "/v1/verify", Read, "verify"}
 	RouteRollback       = Route[Rollback, ShareOperation]{"POST", "/v1/rollback", Change, "rollback"}
 	RouteHandOverShares = Route[HandOverShares, ShareOperation]{"POST", "/v1/handover", Change, "handover"}
 	RouteUndoFailover   = Route[TakeOver, ShareOperation]{"POST", "/v1/failover/undo", Change, "failover"}
@@ -115,23 +117,19 @@ var (
 	RouteExport        = Route[None, string]{"GET", "/v1/export", Read, "export"}
 	RouteApply         = Route[Apply, Applied]{"POST", "/v1/apply", Change, "apply"}
 
-	RouteTasks              = Route[TasksRequest, []Task]{"GET", "/v1/tasks", Read, "task.list"}
-	RouteTask               = Route[TaskRequest, Task]{"GET", "/v1/tasks/{task}", Read, "task.show"}
-	RouteTaskAdd            = Route[AddTask, TaskChange]{"POST", "/v1/tasks", Change, "task.add"}
-	RouteTaskEdit           = Route[EditTask, TaskChange]{"POST", "/v1/tasks/{task}/edit", Change, "task.edit"}
-	RouteTaskEnable         = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/enable", Change, "task.enable"}
-	RouteTaskDisable        = Route[DisableTask, TaskChange]{"POST", "/v1/tasks/{task}/disable", Change, "task.disable"}
-	RouteTaskRename         = Route[RenameTask, TaskChange]{"POST", "/v1/tasks/{task}/rename", Change, "task.rename"}
-	RouteTaskArchive        = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/archive", Change, "task.archive"}
-	RouteTaskRun            = Route[RunTask, RunStarted]{"POST", "/v1/tasks/{task}/run", Change, "task.run"}
-	RouteTaskCancel         = Route[CancelTask, TaskChange]{"POST", "/v1/tasks/{task}/cancel", Change, "task.cancel"}
-	RouteTaskHandOver       = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/handover", Change, "task.handover"}
-	RouteTaskHandOverFollow = Route[TaskRequest, Handover]{"POST", "/v1/tasks/{task}/handover/follow", Change, "task.progress"}
-	RouteTaskTakeBack       = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/takeback", Change, "task.takeback"}
-	RouteTaskRestore        = Route[RestoreTask, Operation]{"POST", "/v1/tasks/{task}/restore", Change, "task.restore"}
-	RouteTaskHistory        = Route[HistoryRequest, []Run]{"GET", "/v1/tasks/{task}/history", Read, "task.history"}
-	RouteRunFollow          = Route[FollowRun, Run]{"GET", "/v1/tasks/{task}/runs/{run}/follow", Read, "task.progress"}
-	RouteConflicts          = Route[TaskRequest, Conflicts]{"GET", "/v1/tasks/{task}/conflicts", Change, "task.conflicts"}
+	RouteTasks       = Route[TasksRequest, []Task]{"GET", "/v1/tasks", Read, "task.list"}
+	RouteTask        = Route[TaskRequest, Task]{"GET", "/v1/tasks/{task}", Read, "task.show"}
+	RouteTaskAdd     = Route[AddTask, TaskChange]{"POST", "/v1/tasks", Change, "task.add"}
+	RouteTaskEdit    = Route[EditTask, TaskChange]{"POST", "/v1/tasks/{task}/edit", Change, "task.edit"}
+	RouteTaskEnable  = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/enable", Change, "task.enable"}
+	RouteTaskDisable = Route[DisableTask, TaskChange]{"POST", "/v1/tasks/{task}/disable", Change, "task.disable"}
+	RouteTaskRename  = Route[RenameTask, TaskChange]{"POST", "/v1/tasks/{task}/rename", Change, "task.rename"}
+	RouteTaskArchive = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/archive", Change, "task.archive"}
+	RouteTaskRun     = Route[RunTask, RunStarted]{"POST", "/v1/tasks/{task}/run", Change, "task.run"}
+	RouteTaskCancel  = Route[CancelTask, TaskChange]{"POST", "/v1/tasks/{task}/cancel", Change, "task.cancel"}
+	RouteTaskHistory = Route[HistoryRequest, []Run]{"GET", "/v1/tasks/{task}/history", Read, "task.history"}
+	RouteRunFollow   = Route[FollowRun, Run]{"GET", "/v1/tasks/{task}/runs/{run}/follow", Read, "task.progress"}
+	RouteConflicts   = Route[TaskRequest, Conflicts]{"GET", "/v1/tasks/{task}/conflicts", Change, "task.conflicts"}
 
 	RouteSamba         = Route[SambaRequest, SambaView]{"GET", "/v1/samba", Read, "generate.samba"}
 	RouteFileSnapshots = Route[fileapi.FileRequest, []fileapi.FileSnapshot]{"GET", "/v1/files/snapshots", Change, "file.snapshots"}
@@ -145,33 +143,27 @@ var (
 	RouteFileDownload  = Route[fileapi.DownloadFile, fileapi.Attachment]{"GET", "/v1/files/download", Change, "file.download"}
 	RouteSnapshotDiff  = Route[fileapi.DiffSnapshots, fileapi.SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}
 
-	RouteSnapshots           = Route[ListSnapshots, []Snapshot]{"GET", "/v1/snapshots", Read, "snapshot.list"}
-	RouteSnapshotCreate      = Route[CreateSnapshot, SnapshotChange]{"POST", "/v1/snapshots", Change, "snapshot.create"}
-	RouteSnapshotPin         = Route[PinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/pin", Change, "snapshot.pin"}
-	RouteSnapshotUnpin       = Route[UnpinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/unpin", Change, "snapshot.unpin"}
-	RouteSnapshotAcknowledge = Route[AcknowledgeSnapshot, SnapshotChange]{"POST", "/v1/snapshots/acknowledge", Change, "snapshot.acknowledge"}
-	RouteSnapshotDelete      = Route[DeleteSnapshots, SnapshotChange]{"POST", "/v1/snapshots/delete", Change, "snapshot.delete"}
+	RouteSnapshots      = Route[ListSnapshots, []Snapshot]{"GET", "/v1/snapshots", Read, "snapshot.list"}
+	RouteSnapshotCreate = Route[CreateSnapshot, SnapshotChange]{"POST", "/v1/snapshots", Change, "snapshot.create"}
+	RouteSnapshotPin    = Route[PinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/pin", Change, "snapshot.pin"}
+	RouteSnapshotUnpin  = Route[UnpinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/unpin", Change, "snapshot.unpin"}
+	RouteSnapshotDelete = Route[DeleteSnapshots, SnapshotChange]{"POST", "/v1/snapshots/delete", Change, "snapshot.delete"}
 
 	RouteReplicas       = Route[Where, []Replica]{"GET", "/v1/receive", Read, "receive.list"}
 	RouteReceiveHistory = Route[HistoryRequest, []Run]{"GET", "/v1/receive/{replica}/history", Read, "receive.history"}
 	RouteHistory        = Route[HistoryRequest, []Run]{"GET", "/v1/history", Read, "history"}
 	RouteTotals         = Route[TotalsRequest, []Total]{"GET", "/v1/history/totals", Read, "history.totals"}
-	RouteReplicaVerify  = Route[VerifyReplica, Operation]{"POST", "/v1/replicas/{replica}/verify", Read, "replica.verify"}
 	RouteStateCheck     = Route[None, StateCheck]{"GET", "/v1/state/check", Read, "state.check"}
 	RouteStateBackup    = Route[BackUpState, StateBackup]{"POST", "/v1/state/backup", Change, "state.backup"}
 	RouteEvents         = Route[EventsRequest, Event]{"GET", "/v1/events", Read, "event"}
 
-	RouteReplicaList      = Route[Where, []Replica]{"GET", "/v1/replicas", Read, "replica.list"}
-	RouteReplicaSnapshots = Route[SnapshotsRequest, []ReplicaSnapshot]{"GET", "/v1/replicas/{replica}/snapshots", Read, "replica.snapshots"}
-	RouteReplicaRestore   = Route[RestoreReplica, RestoredShare]{"POST", "/v1/replicas/{replica}/restore", Change, "replica.restore"}
-	RouteReplicaPromote   = Route[PromoteReplica, RestoredShare]{"POST", "/v1/replicas/{replica}/promote", Change, "replica.promote"}
-	RouteTidy             = Route[Tidy, Tidied]{"POST", "/v1/tidy", Change, "tidy"}
-	RouteShareForget      = Route[Forget, Tidied]{"POST", "/v1/shares/forget", Change, "share.forget"}
-	RouteReplicaDelete    = Route[DeleteReplica, DeletedReplica]{"POST", "/v1/replicas/{replica}/delete", Change, "replica.delete"}
-	RouteReplicaReverse   = Route[ReverseReplica, ReversedReplica]{"POST", "/v1/replicas/{replica}/reverse", Change, "replica.reverse"}
+	RouteReplicaList   = Route[Where, []Replica]{"GET", "/v1/replicas", Read, "replica.list"}
+	RouteReplicaPath   = Route[LocateSnapshot, SnapshotPath]{"GET", "/v1/replicas/{replica}/path", Read, "replica.path"}
+	RouteTidy          = Route[Tidy, Tidied]{"POST", "/v1/tidy", Change, "tidy"}
+	RouteShareForget   = Route[Forget, Tidied]{"POST", "/v1/shares/forget", Change, "share.forget"}
+	RouteReplicaDelete = Route[DeleteReplica, DeletedReplica]{"POST", "/v1/replicas/{replica}/delete", Change, "replica.delete"}
 
-	RouteReplicaAcknowledge = Route[AcknowledgeReplica, SnapshotChange]{"POST", "/v1/replicas/{replica}/acknowledge", Change, "replica.acknowledge"}
-	RouteReplicaGuard       = Route[SetGuard, GuardChange]{"POST", "/v1/replicas/{replica}/guard", Change, "replica.guard"}
-	RouteAcknowledge        = Route[Acknowledge, Acknowledged]{"POST", "/v1/acknowledge", Change, "acknowledge"}
-	RouteReplicaRepair      = Route[RepairReplica, Operation]{"POST", "/v1/replicas/{replica}/repair", Change, "replica.repair"}
+	RouteReplicaGuard  = Route[SetGuard, GuardChange]{"POST", "/v1/replicas/{replica}/guard", Change, "replica.guard"}
+	RouteAcknowledge   = Route[Acknowledge, Acknowledged]{"POST", "/v1/acknowledge", Change, "acknowledge"}
+	RouteReplicaRepair = Route[RepairReplica, Operation]{"POST", "/v1/replicas/{replica}/repair", Change, "replica.repair"}
 )

@@ -35,6 +35,10 @@ type SnapshotCopy struct {
 	Problem   string   `json:"problem,omitempty"` // how it is damaged or modified
 	Alarm     string   `json:"alarm,omitempty"`   // "mass_change" or "abandoned_branch" until it is acknowledged
 
+	// Only the list of a replica in a local pool has these. The size needs quotas.
+	Path string `json:"path,omitempty"`
+	ReferencedBytes *int64 `json:"referenced_bytes,omitempty"`
+
 	// MissingParts has the paths of the nested subvolumes whose state of that time the pool lacks, except the excluded ones.
 	MissingParts []string `json:"missing_parts,omitempty"`
 }
@@ -100,14 +104,6 @@ type PinSnapshot struct {
 type UnpinSnapshot struct {
 	Share    string `json:"-" query:"share"`
 	Snapshot string `json:"snapshot"`
-	Dry
-}
-
-// AcknowledgeSnapshot ends the alarm of a local snapshot: the last one before a mass change, or the newest one
-// that a restore left out. Snapshot may be empty if Share has only one alarm.
-type AcknowledgeSnapshot struct {
-	Share    string `json:"-" query:"share"`
-	Snapshot string `json:"snapshot,omitempty"`
 	Dry
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/files/fileapi"
 	"btrmesh/internal/hint"
 	"btrmesh/state/task"
 )
@@ -172,17 +171,6 @@ type DisableTask struct {
 	Dry
 }
 
-// RestoreTask restores a snapshot of a task's share as the new writable share As. Snapshot defaults to the
-// newest intact one in any place.
-type RestoreTask struct {
-	Task     string `json:"-" query:"task"`
-	As       string `json:"as"`
-	Snapshot string `json:"snapshot,omitempty"`
-	fileapi.Tolerance
-	fileapi.Bandwidth
-	Dry
-}
-
 // CancelTask asks to cancel the running transfer of a task at a checkpoint.
 type CancelTask struct {
 	Task string `json:"-" query:"task"`
@@ -200,7 +188,7 @@ type TaskChange struct {
 	Base      string `json:"base,omitempty"` // another tool's snapshot that a new task uses as its first parent
 	// Resumed is set if an added task continues a stopped one, as after a failback.
 	Resumed bool `json:"resumed,omitempty"`
-	// Nested lists the tasks of nested subvolumes that a handover, takeback or new relay includes.
+	// Nested lists the tasks of nested subvolumes that a new relay includes.
 	Nested []Task `json:"nested,omitempty"`
 	// Placed lists the copies that policies add, because a new task names its target for the first time.
 	Placed []Placement `json:"placed,omitempty"`
@@ -211,15 +199,4 @@ type TaskChange struct {
 	Ignored *IgnoredFiles `json:"ignored,omitempty"`
 
 	History *HistoryChange `json:"history,omitempty"` // of an edit
-}
-
-// Handover is the progress of a handover. Run is the latest of the runs that precede it, during which the
-// share is still writable.
-type Handover struct {
-	Run
-	Caveat  string      `json:"caveat,omitempty"`  // alone in an item that precedes any change: a setting that Rockstor will forget
-	Begun   bool        `json:"begun,omitempty"`   // the daemon will complete it even if the client leaves
-	Waiting string      `json:"waiting,omitempty"` // what delays it once it has begun
-	Step    string      `json:"step,omitempty"`    // the progress of a search for open files
-	Done    *TaskChange `json:"done,omitempty"`    // in the last item: the target has the final state of every part
 }

@@ -85,11 +85,6 @@ func ReplicaVerified(replica, pool, snapshot string, bytes int64) Event {
 		"replica", replica, "pool", pool, "snapshot", snapshot, "bytes", bytes)
 }
 
-// ReplicaReversed returns a replica.reversed event.
-func ReplicaReversed(replica, task string) Event {
-	return newEvent(slog.LevelInfo, "replica.reversed", "replication reversed", "replica", replica, "task", task)
-}
-
 // ReplicaDeleted returns a replica.deleted event.
 func ReplicaDeleted(replica, pool string, snapshots int64) Event {
 	return newEvent(slog.LevelInfo, "replica.deleted", "replica deleted",

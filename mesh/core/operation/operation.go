@@ -141,12 +141,18 @@ func (s *Set) Latest(subject string) *Operation {
 
 // Find returns the running operation on a subject if its result has the type R, and otherwise nil.
 func Find[R any](s *Set, subject string) *Handle[R] {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if h, found := s.latest[subject].(*Handle[R]); found && h.Running() {
+	if h := Last[R](s, subject); h != nil && h.Running() {
 		return h
 	}
 	return nil
+}
+
+// Last is like Find, but also returns an operation that has ended.
+func Last[R any](s *Set, subject string) *Handle[R] {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h, _ := s.latest[subject].(*Handle[R])
+	return h
 }
 
 // Running returns the status of each running operation.
@@ -206,6 +212,16 @@ func (o *Operation) Wait(ctx context.Context) error {
 
 // Cancel asks the operation to stop.
 func (o *Operation) Cancel() { o.cancel(runs.ErrCancelled) }
+
+// Result returns the result and the error of the operation once it has ended.
+func (h *Handle[R]) Result(ctx context.Context) (result R, err error) {
+	select {
+	case <-h.done:
+		return h.result, h.Status().Err
+	case <-ctx.Done():
+		return result, context.Cause(ctx)
+	}
+}
 
 // Follow sends the status of the operation until it ends. The result is zero until then.
 func (h *Handle[R]) Follow(ctx context.Context, send func(Status, R) error) error {

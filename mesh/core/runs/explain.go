@@ -120,7 +120,7 @@ func (e Explainer) failure(code string, args ...any) *problem.Error {
 	t := e.Task
 	names := []any{
 		"source", e.Here, "target", e.There, "pool", t.TargetPool, "task", t.Name, "share", t.Share,
-		"replica", t.Replica() + "@" + e.Here, "every", t.EverySeconds,
+		"replica", t.Replica() + "@" + e.Here,
 	}
 	return problem.Fail(code, append(names, args...)...)
 }

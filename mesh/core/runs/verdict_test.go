@@ -195,7 +195,7 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		},
 		"share gone": {
 			&ShareGoneError{Share: "photos", Err: syscall.ENOENT}, problem.CodeShareNotFound,
-			`no share "photos" on nas-a.`, "sudo btrmesh task restore photos-nas-b --as photos",
+			`no share "photos" on nas-a.`, "sudo btrmesh restore photos-nas-b --as photos",
 		},
 		"a directory": {
 			&ShareGoneError{Share: "photos", Err: btrfs.ErrNotSubvolume}, problem.CodeNotASubvolume,

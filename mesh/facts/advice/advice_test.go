@@ -69,7 +69,7 @@ func TestAdviser_Next(t *testing.T) {
 	check(t, nextForPhotos, map[string]row{
 		"dead disk": {
 			func(p *pair) { p.LoseDisk(nasA) },
-			[]string{"recover", "task restore photos-task --as photos", "if it will not return: pool forget tank"},
+			[]string{"recover", "restore photos-task --as photos", "if it will not return: pool forget tank"},
 		},
 		"dead disk, then a failover": {
 			func(p *pair) {
@@ -163,18 +163,18 @@ func TestAdviser_ForMove(t *testing.T) {
 	check(t, forFirstMove, map[string]row{
 		"handing over": {
 			func(p *pair) { p.SetRole(nasA, shares.HandingOver, "docs") },
-			[]string{"task handover docs-task", "to undo it: task takeback docs-task"},
+			[]string{"handover docs --to nas-b", "to undo it: handover docs --undo"},
 		},
 		"handed over": {
 			func(p *pair) { p.SetRole(nasA, shares.HandedOver, "docs", "photos", "photos/raw") },
-			[]string{"on nas-b: failover docs photos --from nas-a", "to undo it: task takeback docs-task"},
+			[]string{"on nas-b: failover docs photos --from nas-a", "to undo it: handover docs --undo"},
 		},
 		"handing back": {
 			func(p *pair) {
 				p.FailOver("docs")
 				p.SetRole(nasB, shares.HandingOver, "docs")
 			},
-			[]string{"failback docs --from nas-b", "to undo it, on nas-b: task takeback docs-task"},
+			[]string{"failback docs --from nas-b", "to undo it, on nas-b: handover docs --undo"},
 		},
 		"taken over": {
 			func(p *pair) { p.FailOver("photos", "photos/raw") },

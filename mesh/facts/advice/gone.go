@@ -136,8 +136,8 @@ func (a Adviser) restore(p health.Protection) hint.Hint {
 	t := p.MainTask()
 	best := p.BestCopy()
 	source := p.Share.Appliance
-	// A task restore searches the local snapshots, the replicas of all tasks, and relayed copies.
-	restore := hint.TaskRestore.For(t.Name).With("--as", restoreName(t, p.Name))
+	// A restore on the source searches the local snapshots, the replicas of all tasks, and relayed copies.
+	restore := hint.Restore.For(t.Name).With("--as", restoreName(t, p.Name))
 	writer, _ := p.Node.Tree().Writer(best.Route())
 	isSearched := best.ID.Source == source || writer.Kind == lifecycle.Relay
 	switch {
@@ -147,7 +147,7 @@ func (a Adviser) restore(p health.Protection) hint.Hint {
 		return a.on(source, restore.Switch("--skip-damaged"))
 	case len(p.Copies) > 0:
 		atTop := strings.ReplaceAll(p.Name, "/", "-") // the holder lacks the share around it
-		return a.on(best.ID.Holder, hint.ReplicaRestore.For(best.Address).With("--as", atTop+"-restored"))
+		return a.on(best.ID.Holder, hint.Restore.For(best.Address).With("--as", atTop+"-restored"))
 	default:
 		return a.on(source, hint.TaskDisable.For(t.Name)).Remark("no copy of the share was found")
 	}

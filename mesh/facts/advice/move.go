@@ -7,7 +7,6 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 )
 
@@ -46,7 +45,7 @@ func (a Adviser) endHandover(m sharetree.Move, names []string) hint.List {
 	case isAwaitedByFailback, m.Stage == sharetree.HandedOver:
 		return hint.List{a.takeOver(m.Link, names), undo}
 	case m.Stage == sharetree.HandingOver:
-		return hint.List{a.on(m.From.Appliance, hint.TaskHandover.For(m.Name)), undo}
+		return hint.List{a.on(m.From.Appliance, step.HandOver(a.NameOf(m.Target), operands(m.From)...)), undo}
 	default:
 		return hint.List{undo}
 	}
@@ -54,11 +53,7 @@ func (a Adviser) endHandover(m sharetree.Move, names []string) hint.List {
 
 // takeBack returns the step that undoes the handovers of whole shares of one appliance.
 func (a Adviser) takeBack(links ...sharetree.Link) hint.Hint {
-	commands := make(hint.List, len(links))
-	for i, l := range links {
-		commands[i] = hint.TaskTakeback.For(l.Name)
-	}
-	return a.on(links[0].From.Appliance, hint.All(commands...))
+	return a.on(links[0].From.Appliance, step.UndoHandover(operands(sharetree.SharesOf(links)...)...))
 }
 
 // takeOver returns the step that makes shares live on the target of l.
@@ -68,20 +63,6 @@ func (a Adviser) takeOver(l sharetree.Link, names []string) hint.Hint {
 		return a.on(l.Target, step.FailBack(source, names...))
 	}
 	return a.on(l.Target, step.FailOver(source, names...))
-}
-
-// InsteadOfPromotion returns the takeover that updates an earlier version of the share of a local copy in place, or nil
-// if that version does not have the name that a promotion wants.
-func (a Adviser) InsteadOfPromotion(tree *sharetree.Tree, c inventory.Copy, name string) hint.List {
-	writer, _ := tree.Writer(c.Route())
-	l, isReported := tree.LinkOf(writer)
-	isInTheWay := func(s *sharetree.Share) bool {
-		return s.Pool == c.ID.Pool && s.Name == name && s.ID == c.ShareID && s.HasMoved()
-	}
-	if !isReported || !slices.ContainsFunc(tree.StandIns(a.Me, c.ID.Source), isInTheWay) {
-		return nil
-	}
-	return hint.List{a.takeOver(l, operands(l.From)).Remark("updates the share from the last failover")}
 }
 
 // AfterHandover returns the steps that follow the handover of whole shares along links with the same ends. isAll tells

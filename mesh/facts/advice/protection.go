@@ -56,7 +56,7 @@ func (a Adviser) Next(p health.Protection) hint.List {
 		return a.forGone(p)
 	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
-		return hint.List{a.restore(p), a.on(verified.ID.Holder, hint.ReplicaVerify.For(verified.Address).Switch("--deep"))}
+		return hint.List{a.restore(p), a.on(verified.ID.Holder, hint.Verify.For(verified.Address).Switch("--deep"))}
 	case health.Offline, health.SourceOffline:
 		if p.Status == health.SourceOffline && source != a.Me { // only the source knows what is mounted instead
 			return a.allOn(source, hint.Status)
@@ -97,7 +97,7 @@ func RemovePatterns(taskName, policy string) hint.Hint {
 // ForUnsent returns the step that gives a share its first task, or nil if the step for the share around it does so.
 func (a Adviser) ForUnsent(s *sharetree.Share) hint.List {
 	replica := cmp.Or(s.PromotedFrom, &inventory.Copy{})
-	if _, isMember := s.Tree().Member(replica.ID.Source); !isMember {
+	if _, isMember := s.Tree().Member(replica.ID.Source); !isMember || replica.ID.Source == s.Appliance {
 		return a.allOn(s.Appliance, hint.Protect.For(s.Address()))
 	}
 	if outer := s.Parent; outer != nil && outer.WasPromotedFrom(replica.ID.Source) && len(outer.Tasks) == 0 {
@@ -105,11 +105,9 @@ func (a Adviser) ForUnsent(s *sharetree.Share) hint.List {
 	}
 	writer, _ := s.Tree().Writer(replica.Route())
 	if original, isReported := s.Tree().LinkOf(writer); isReported && !s.Home.IsZero() {
-		// Unlike replica reverse, this needs neither a grant nor a working source.
 		return hint.List{a.takeOver(original, operands(original.From)).Remark("completes the promotion")}
 	}
-	every := input.SecondsText(cmp.Or(replica.Settings.EverySeconds, defaultEvery))
-	return a.allOn(s.Appliance, hint.ReplicaReverse.For(replica.Address).With("--every", every))
+	return a.allOn(s.Appliance, step.FailOver("", replica.Address).Remark("completes the promotion"))
 }
 
 // addTaskLike returns the command that sends another share of the pool of t to its place.

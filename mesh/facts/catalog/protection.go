@@ -130,19 +130,19 @@ func Explain(subject string, err error) error {
 	case Needed:
 		why = "needed for the next run"
 	case Pinned:
-		remedy = hint.SnapshotUnpin
+		remedy = hint.SnapshotUnpin.For(subject, refusal.Snapshot)
 	case NoRecord:
 		why = "kept because its record cannot be read"
-		remedy = hint.SnapshotUnpin
+		remedy = hint.SnapshotUnpin.For(subject, refusal.Snapshot)
 	case Abandoned:
 		why = "the only one with work that a restore left out"
-		remedy = hint.SnapshotAcknowledge
+		remedy = hint.Acknowledge.For(subject).With("--snapshot", refusal.Snapshot)
 	default:
 	}
 	e := problem.Errorf(problem.CodeSnapshotProtected, "snapshot %s of %s is %s.", refusal.Snapshot, subject, why).
 		Hint(hint.SnapshotList.For(subject))
 	if !remedy.IsZero() {
-		e = e.Hint(remedy.For(subject, refusal.Snapshot))
+		e = e.Hint(remedy)
 	}
 	return e
 }

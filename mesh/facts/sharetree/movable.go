@@ -13,11 +13,13 @@ import (
 // These are the preconditions of the commands that move shares. Each command selects its shares with them, and package
 // advice recommends the command only for those shares.
 
-// HandoverLink returns the link along which s can be handed to an appliance. It prefers one that is in a handover.
-func (s *Share) HandoverLink(target certs.ID) (Link, bool) {
+// HandoverLink returns the link along which s can be handed to an appliance. It prefers one that is in a handover. An empty
+// pool means any.
+func (s *Share) HandoverLink(target certs.ID, pool string) (Link, bool) {
 	usable := seq.Filter(s.LinksTo(target), func(l Link) bool {
 		isLeftOver := l.HasSentLast() && l.Drift == inventory.Replaced
-		return (l.Phase == task.Active || l.IsInHandover()) && l.Drift != inventory.Deleted && !isLeftOver
+		isToPool := pool == "" || l.TargetPool == pool
+		return isToPool && (l.Phase == task.Active || l.IsInHandover()) && l.Drift != inventory.Deleted && !isLeftOver
 	})
 	if len(usable) == 0 {
 		return Link{}, false
@@ -33,7 +35,7 @@ func (s *Share) LacksLinkHome() bool {
 
 // CanBeHandedTo reports whether a handover accepts s.
 func (s *Share) CanBeHandedTo(target certs.ID) bool {
-	_, hasLink := s.HandoverLink(target)
+	_, hasLink := s.HandoverLink(target, "")
 	return hasLink || (s.StandsInFor(target) && s.LacksLinkHome())
 }
 

@@ -154,6 +154,10 @@ func (l Link) hasLiveTwin() bool {
 		return false
 	}
 	return slices.ContainsFunc(l.From.tree.TasksOf(l.Target), func(own inventory.Task) bool {
-		return own.ID == l.ID && isLive(own) && !isPromoted(l.From.tree.Inventory, own)
+		// The promotion of a relayed copy stops none of the home's tasks.
+		isShown := slices.ContainsFunc(l.From.tree.CopiesOf(own.Share.Subvolume), func(c inventory.Copy) bool {
+			return c.State == inventory.Promoted && c.ID.Source == l.Target
+		})
+		return own.ID == l.ID && isLive(own) && !isShown
 	})
 }

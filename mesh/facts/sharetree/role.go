@@ -80,6 +80,14 @@ func (s *Share) Original() (Link, bool) {
 			return l, true
 		}
 	}
+	if s.PromotedFrom == nil || s.PromotedFrom.ID.Source == s.Home {
+		return Link{}, false
+	}
+	for _, t := range s.tree.TasksOf(s.Home) { // it came through a relay
+		if l, isShare := s.tree.LinkOf(t); isShare && l.ID == s.ID && l.CanResume() {
+			return l, true
+		}
+	}
 	return Link{}, false
 }
 

@@ -62,6 +62,14 @@ func (svc *Service) find(ctx context.Context, which Selector) (inventory.Replica
 	return inventory.Replica{}, &wire.Refusal{Code: wire.SnapshotUnknown, Text: svc.Name() + " has no such snapshot of " + which.Key}
 }
 
+// FindFor returns a local replica if a member may read it, and otherwise a refusal.
+func (svc *Service) FindFor(ctx context.Context, reader certs.ID, which Selector) (inventory.Replica, error) {
+	if !svc.MayRead(ctx, reader, which) {
+		return inventory.Replica{}, ErrNotReadable()
+	}
+	return svc.find(ctx, which)
+}
+
 // MayRead is the read rule: a member may read the replicas that it sent, and relayed copies of its own
 // shares. It does not reveal whether another replica exists.
 func (svc *Service) MayRead(ctx context.Context, reader certs.ID, which Selector) bool {

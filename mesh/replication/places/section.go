@@ -39,6 +39,8 @@ const (
 	Size      Section = "size"      // int64, the bytes in one snapshot of those
 	Space     Section = "space"     // space.Pool, one for each of the caller's replicas
 	Thinning  Section = "thinning"  // thinning.Forecast, exactly one
+
+	Verification Section = "verification" // verify.Report, exactly one; of a replica that the caller may read
 )
 
 // Request is the JSON body of a wire.QueryStatus.
@@ -48,11 +50,18 @@ type Request struct {
 	History  control.HistoryRequest `json:"history,omitzero"`
 	Replica  Selector               `json:"replica,omitzero"`
 	Thinning thinning.Question      `json:"thinning,omitzero"`
+	Verify   VerifyStep             `json:"verify,omitzero"`
 	// Brief is set in every request for Holdings. Without it, 1.3.0 omits the relayed copies.
 	Brief bool `json:"brief,omitempty"`
 }
 
-// Selector selects the replica for the sections Snapshots, Points, Records and Size.
+// VerifyStep starts the verification of a replica or, with Started, follows it.
+type VerifyStep struct {
+	Started time.Time `json:"started,omitzero"` // as in the first answer
+	Cancel  bool      `json:"cancel,omitempty"`
+}
+
+// Selector selects the replica for the sections Snapshots, Points, Records, Size and Verification.
 type Selector struct {
 	Pool   string   `json:"pool"`
 	Key    string   `json:"key"`

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/plan"
@@ -158,7 +159,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 		shown.Phase = task.HandingOver
 		shown.State = control.StateWaiting
 		shown.Reason = "the handover of " + part.Share + " is not complete"
-		shown.Hints = hint.List{hint.TaskHandover.For(t.Name)}
+		shown.Hints = hint.List{repeatHandover(t, shown.Target)}
 	}
 	if missing && t.Failures == 0 && !running {
 		shown.Reason = "the replica is missing on " + shown.Target
@@ -226,7 +227,7 @@ func replacedHints(t inventory.Task) hint.List {
 	if t.Remnant == "" {
 		return hint.List{full}
 	}
-	restore := hint.TaskRestore.For(t.Name).With("--snapshot", t.Remnant).With("--as", t.ShareName+"-restored")
+	restore := hint.Restore.For(t.Name).With("--at", t.Remnant).With("--as", t.ShareName+"-restored")
 	return hint.List{restore, full.Intro("or replicate the new share instead")}
 }
 
@@ -282,4 +283,8 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 		return control.StateWaiting, why
 	}
 	return control.StateOK, ""
+}
+
+func repeatHandover(t state.Task, target string) hint.Hint {
+	return step.HandOver(target, t.PoolName+":"+t.Share)
 }

@@ -12,6 +12,9 @@ import (
 
 // ShareOperation describes the result of a rollback, handover, failover or failback, or with dry its plan.
 func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
+	if o.Kind == control.KindTakeBack && len(o.Shares) == 0 && o.Error == nil {
+		return []string{"No share is handed over; nothing changed."}
+	}
 	var lines []string
 	for _, c := range o.Shares {
 		isNamesake := func(other control.ShareChange) bool { return other.Share == c.Share && other.Pool != c.Pool }
@@ -100,6 +103,8 @@ func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string
 	switch {
 	case o.Kind == control.KindHandover, o.Kind == control.KindLeave:
 		return " was already handed over to " + o.Peer + "."
+	case o.Kind == control.KindTakeBack:
+		return " is not handed over."
 	case o.Kind == control.KindUndo:
 		return " no longer stands in for " + o.Peer + "."
 	case o.Kind != control.KindRollback:
@@ -120,6 +125,8 @@ func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, shar
 	case o.Kind == control.KindUndo:
 		return "leave " + share + " to " + o.Peer + Prefixed(", and keep it here, read-only, at ", c.Path),
 			share + " belongs to " + o.Peer + " again" + Prefixed(", and stays here, read-only, at ", c.Path)
+	case o.Kind == control.KindTakeBack:
+		return "make " + share + " writable here again, and resume its tasks", share + " is writable here again, and its tasks resume"
 	case o.Kind == control.KindLeave:
 		return "leave " + share + " to " + o.Peer + ", make it read-only here, and stop all of its tasks",
 			share + " stays on " + o.Peer + ". The old share here is read-only, and its tasks have stopped, also those to vaults"

@@ -109,7 +109,7 @@ func NewerSnapshots(p control.RecoveryPlan) []string {
 			as := strings.ReplaceAll(share.Share, "/", "-") + "-" + newer.Snapshot // the name that status suggests
 			warnings = append(warnings, fmt.Sprintf("%s has work that %s lacks. After the recovery, restore it beside the share: %s",
 				newer.From, share.Share,
-				hint.TaskRestore.For(newer.Task).With("--snapshot", newer.Snapshot).With("--as", as)))
+				hint.Restore.For(newer.Task).With("--at", newer.Snapshot).With("--as", as)))
 		}
 	}
 	return warnings

@@ -125,7 +125,7 @@ func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Cond
 	}
 	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
 		list = append(list, apiview.Condition("restore.untested", "", control.Degraded,
-			hint.List{hint.ReplicaList, hint.ReplicaRestore.ForBlank("REPLICA").Switch("--test")},
+			hint.List{hint.ReplicaList, hint.Restore.ForBlank("REPLICA").Switch("--test")},
 			"The last test restore was %s.", quantity.Ago(now.Sub(last))))
 	}
 	return list

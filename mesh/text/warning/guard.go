@@ -229,15 +229,12 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 		restore: func(snapshot string) hint.Hint {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
-				return hint.TaskRestore.For(writer.Name).With("--snapshot", snapshot).With("--as", as)
+				return hint.Restore.For(writer.Name).With("--at", snapshot).With("--as", as)
 			}
-			return svc.View.On(c.ID.Holder, hint.ReplicaRestore.For(address).With("--snapshot", snapshot).With("--as", as))
+			return svc.View.On(c.ID.Holder, hint.Restore.For(address).With("--at", snapshot).With("--as", as))
 		},
 		acknowledge: func(snapshot string) hint.Hint {
-			if all := slices.Concat(c.Alarms, c.Accepted); len(all) == 1 && all[0].Kind == model.MassChange { // the only alarm needs no name
-				return svc.View.On(c.ID.Holder, hint.ReplicaAcknowledge.For(address))
-			}
-			return svc.View.On(c.ID.Holder, hint.ReplicaAcknowledge.For(address, snapshot))
+			return svc.View.On(c.ID.Holder, hint.Acknowledge.For(address).With("--snapshot", snapshot))
 		},
 	}
 	if isAway {
@@ -281,10 +278,10 @@ func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPl
 		holderID: svc.Me, key: t.ShareName, subvolumes: append([]btrfs.UUID{t.Share.Subvolume}, t.Former...),
 		acknowledgeAll: hint.Acknowledge.With("--from", svc.Name()), acknowledgeNewer: acknowledgeNewerWork(svc.Name()),
 		restore: func(snapshot string) hint.Hint {
-			return hint.TaskRestore.For(t.Name).With("--snapshot", snapshot).With("--as", restoredName(t.ShareName, snapshot))
+			return hint.Restore.For(t.Name).With("--at", snapshot).With("--as", restoredName(t.ShareName, snapshot))
 		},
 		acknowledge: func(snapshot string) hint.Hint {
-			return hint.SnapshotAcknowledge.For(t.Name, snapshot)
+			return hint.Acknowledge.For(t.Name).With("--snapshot", snapshot)
 		},
 	}
 	at.diff = func(snapshot string) hint.Hint { return diffHint(at.subject, snapshot) }

@@ -63,9 +63,9 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 				hints = append(hints, svc.View.On(c.ID.Holder, hint.ReplicaRepair.For(c.Address)))
 			}
 			hints = append(hints, svc.View.On(c.ID.Source, hint.TaskRun.For(t.Name).Switch("--full")),
-				svc.View.On(c.ID.Holder, hint.ReplicaVerify.For(c.Address).Switch("--deep")))
+				svc.View.On(c.ID.Holder, hint.Verify.For(c.Address).Switch("--deep")))
 		}
-		hints = append(hints, svc.View.On(c.ID.Holder, hint.ReplicaSnapshots.For(c.Address)))
+		hints = append(hints, svc.View.On(c.ID.Holder, hint.SnapshotList.For(c.Address)))
 		unusable := apiview.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
 			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State)
 		unusable.Scope = svc.replicaScope(unusable.Code, c.Route(), shareOf(inv, c), "are "+string(c.State)+" and do not count as copies")

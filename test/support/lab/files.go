@@ -47,7 +47,7 @@ func (f *FileLab) Commit(script string) string {
 			"--keep-source", "1", "--keep-target", "last=1000")
 	}
 	f.A.Must("task", "run", "photos-nas-b", "--wait")
-	return Items[control.ReplicaSnapshot](f.B, "replica", "snapshots", "photos@nas-a")[0].Name
+	return Items[control.Snapshot](f.B, "snapshot", "list", "photos@nas-a")[0].Name
 }
 
 func (f *FileLab) WantText(name, want string) {

@@ -48,9 +48,9 @@ func (m *Member) WantFile(at, name, want string) {
 // NewestPath returns the path of the newest snapshot of a replica.
 func (m *Member) NewestPath(replica string) string {
 	m.T.Helper()
-	list, err := m.ReplicaSnapshots(m.Ctx(), control.SnapshotsRequest{Replica: replica})
+	newest, err := m.LocateSnapshot(m.Ctx(), control.LocateSnapshot{Replica: replica})
 	m.Check(err)
-	return list[0].Path
+	return newest.Path
 }
 
 // ReplaceDisk gives m an empty disk and adopts it as the pool.

@@ -11,24 +11,6 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
-// FailOver promotes a replica and replicates the new share back. It returns the task that does so.
-func (m *Member) FailOver(replica string) control.Task {
-	m.T.Helper()
-	_, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: replica})
-	m.Check(err)
-	reversed, err := m.ReverseReplica(m.Ctx(), control.ReverseReplica{Replica: replica, EverySeconds: 300})
-	m.Check(err)
-	time.Sleep(10 * time.Second)
-	return *reversed.Task
-}
-
-func (m *Member) Promote(replica string) control.RestoredShare {
-	m.T.Helper()
-	done, err := m.PromoteReplica(m.Ctx(), control.PromoteReplica{Replica: replica})
-	m.Check(err)
-	return done
-}
-
 func (m *Member) Replace(lost string, successor *Member) {
 	m.T.Helper()
 	_, err := m.ReplaceAppliance(m.Ctx(), control.ReplaceAppliance{Appliance: lost, Successor: successor.Name})
@@ -44,18 +26,34 @@ func (m *Member) RecoverAll() error {
 	})
 }
 
-// RestoreFromTask restores a snapshot of a task's share and returns the operation's error.
-func (m *Member) RestoreFromTask(req control.RestoreTask) error {
+// TryRestore creates a new share, and returns the end of that operation with its error.
+func (m *Member) TryRestore(req control.RestoreShare) (last control.Operation, err error) {
 	m.T.Helper()
-	var last control.Operation
-	err := m.RestoreTask(m.Ctx(), req, func(o control.Operation) error {
+	err = m.RestoreShare(m.Ctx(), req, func(o control.Operation) error {
 		last = o
 		return nil
 	})
 	if err == nil && last.Error != nil {
-		return last.Error
+		return last, last.Error
 	}
+	return last, err
+}
+
+// RestoreAs is like TryRestore, but returns only the error.
+func (m *Member) RestoreAs(req control.RestoreShare) error {
+	m.T.Helper()
+	_, err := m.TryRestore(req)
 	return err
+}
+
+// RehearseRestore returns the end of restore --test.
+func (m *Member) RehearseRestore(share string) control.Operation {
+	m.T.Helper()
+	last, err := m.TryRestore(control.RestoreShare{Share: share, Test: true})
+	if last.Error == nil {
+		m.Check(err)
+	}
+	return last
 }
 
 // WantNoShare checks that a restore has created nothing at name.
@@ -119,15 +117,6 @@ func (m *Member) WantRefusal(o control.ShareOperation, code string) {
 func (m *Member) RollBack(share, to string) control.ShareChange {
 	m.T.Helper()
 	return m.Succeeds(m.TryRollback(control.Rollback{Shares: []string{share}, To: to})).Shares[0]
-}
-
-// MustHandOver starts the handover of a task's share and waits ten seconds.
-func (m *Member) MustHandOver(task string) {
-	m.T.Helper()
-	if _, err := m.HandOver(m.Ctx(), control.TaskRequest{Task: task}); err != nil {
-		m.T.Fatal(err)
-	}
-	time.Sleep(10 * time.Second)
 }
 
 func (m *Member) TryFailover(from *Member) (last control.ShareOperation) {

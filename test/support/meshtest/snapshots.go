@@ -77,7 +77,7 @@ func (m *Member) DamageReplica(file string) {
 	m.T.Helper()
 	m.Volume.CorruptReads(Overwrite(file))
 	defer m.Volume.CorruptReads(nil)
-	if end := m.Verify(control.VerifyReplica{Deep: true}); end.Error == nil {
+	if end := m.VerifyOne(control.Verify{Deep: true}); end.Error == nil {
 		m.T.Fatal("the verification found no damage")
 	}
 }
@@ -92,17 +92,27 @@ func (m *Member) MustDeleteSnapshots() {
 	}
 }
 
-// Verify verifies the replica of "photos" on m and returns the final state of the operation.
-func (m *Member) Verify(req control.VerifyReplica) (end control.Operation) {
+// TryVerify returns the end of a verification.
+func (m *Member) TryVerify(req control.Verify) (end control.Verified) {
 	m.T.Helper()
-	req.Replica = cmp.Or(req.Replica, "photos@nas-a")
-	if err := m.VerifyReplica(m.Ctx(), req, func(o control.Operation) error { end = o; return nil }); err != nil {
+	if err := m.Verify(m.Ctx(), req, func(v control.Verified) error { end = v; return nil }); err != nil {
 		m.T.Fatal(err)
 	}
 	if end.EndedAt.IsZero() {
 		m.T.Errorf("the operation has no end time: %+v", end)
 	}
 	return end
+}
+
+// VerifyOne verifies a replica on m, by default that of "photos", and returns the end of the operation with its result.
+func (m *Member) VerifyOne(req control.Verify) control.Operation {
+	m.T.Helper()
+	req.Share = cmp.Or(req.Share, "photos@nas-a")
+	end := m.TryVerify(req)
+	if len(end.Copies) > 0 {
+		end.Verified = end.Copies[0].Verified
+	}
+	return end.Operation
 }
 
 // CorruptReads sets a function that modifies each snapshot before it is read.

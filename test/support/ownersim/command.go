@@ -40,7 +40,7 @@ type command struct {
 }
 
 // oneWordVerbs are the commands without a subcommand.
-var oneWordVerbs = []string{"protect", "sync", "restore", "ping", "status", "history", "doctor", "space", "recover", "apply"}
+var oneWordVerbs = []string{"protect", "sync", "restore", "verify", "ping", "status", "history", "doctor", "space", "recover", "apply"}
 
 // shareVerbs are the commands that take any number of shares.
 var shareVerbs = []string{"protect", "sync", "rollback", "handover", "failover", "failback", "acknowledge"}
@@ -79,7 +79,7 @@ func (c *command) flags() *flag.FlagSet {
 	flags := flag.NewFlagSet(c.verb, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	for name, value := range map[string]*string{
-		"as": &c.as, "to": &c.to, "pool": &c.pool, "snapshot": &c.snapshot, "schedule": &c.schedule,
+		"as": &c.as, "to": &c.to, "pool": &c.pool, "snapshot": &c.snapshot, "at": &c.snapshot, "schedule": &c.schedule,
 		"keep-target": &c.settings.KeepTarget, "from": &c.from, "key-file": &c.keyFile, "ignore": &c.settings.Ignore,
 	} {
 		flags.StringVar(value, name, "", "")
@@ -114,7 +114,7 @@ func (c *command) flags() *flag.FlagSet {
 func (c *command) readOnly() bool {
 	action, _ := last(strings.Fields(c.verb))
 	return slices.Contains([]string{
-		"list", "show", "history", "conflicts", "snapshots", "status", "ping", "doctor", "diff", "space", "versions", "sheet",
+		"list", "show", "history", "conflicts", "status", "ping", "doctor", "diff", "space", "versions", "sheet",
 	}, action)
 }
 
@@ -217,6 +217,16 @@ func (s *sim) execute(ctx context.Context, c command) error {
 		return s.execProtect(ctx, c)
 	case c.verb == "sync":
 		return s.execSync(ctx, c)
+	case c.verb == "restore" && c.as != "":
+		return s.execRestoreShare(ctx, c)
+	case c.verb == "verify":
+		return s.execVerify(ctx, c)
+	case c.verb == "handover" && c.undo:
+		return s.execUndoHandover(ctx, c)
+	case c.verb == "acknowledge" && c.snapshot != "":
+		c.operand = c.snapshot
+		s.acknowledge(c)
+		return errorOf(call(ctx, c.on, control.RouteAcknowledge, "", control.Acknowledge{Shares: []string{c.object}, Snapshot: c.snapshot}))
 	case c.verb == "restore":
 		return s.execRestore(ctx, c)
 	case c.verb == "rollback":

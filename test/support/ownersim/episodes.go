@@ -66,8 +66,7 @@ var (
 	release    = operation{"task disable --release", mishap, taskCommand("disable", "--release")}
 	archive    = operation{"task archive", mishap, taskCommand("archive")}
 	enable     = operation{"task enable", mishap, taskCommand("enable")}
-	handOver   = operation{"task handover", mishap, taskCommand("handover")}
-	takeBack   = operation{"task takeback", mishap, taskCommand("takeback")}
+	takeBack   = operation{"handover --undo", mishap, func(s *sim) bool { return s.try(s.at, "handover", "--undo") }}
 
 	editGrant     = operation{"pool allow", harmless, (*sim).editGrant}
 	denyGrant     = operation{"pool deny", mishap, (*sim).denyGrant}
@@ -87,12 +86,12 @@ var (
 	purge         = operation{"purge", mishap, (*sim).purge}
 	manageAlerts  = operation{"alert add and snooze", harmless, (*sim).manageAlerts}
 
-	restoreTask    = operation{"task restore", mishap, (*sim).restoreTask}
-	restoreReplica = operation{"replica restore", mishap, (*sim).restoreReplica}
+	restoreTask    = operation{"restore --as on the source", mishap, (*sim).restoreTask}
+	restoreReplica = operation{"restore --as on a target", mishap, (*sim).restoreReplica}
 	abandonRestore = operation{"abandon a restore", mishap, (*sim).abandonRestore}
-	promote        = operation{"replica promote", mishap, (*sim).promote}
-	reverse        = operation{"replica reverse", mishap, (*sim).reverse}
-	verify         = operation{"replica verify", harmless, replicaCommand("verify", "--deep")}
+	promote        = operation{"failover --as", mishap, (*sim).promote}
+	followPromotion = operation{"repeat a failover", mishap, (*sim).repeatFailover}
+	verify         = operation{"verify", harmless, (*sim).verifyCopy}
 	repairReplica  = operation{"replica repair", harmless, replicaCommand("repair")}
 	deleteReplica  = operation{"replica delete", mishap, replicaCommand("delete")}
 	replaceSource  = operation{"replace a lost appliance", mishap, (*sim).replaceSource}
@@ -116,7 +115,6 @@ var (
 	restoreDeleted = operation{"restore a deleted share", procedure, (*sim).restoreDeleted}
 	swapRestored   = operation{"roll back as in the manual", procedure, (*sim).rollBack}
 	ransomware     = operation{"recover from ransomware", procedure, (*sim).surviveRansomware}
-	failOver       = operation{"fail over and back", procedure, (*sim).failOverAndBack}
 	secondCopy     = operation{"ask for two copies", procedure, (*sim).addSecondCopy}
 	rotateDisks    = operation{"rotate USB disks", procedure, (*sim).rotateDisks}
 	endRotation    = operation{"stop rotating USB disks", mishap, (*sim).endRotation}
@@ -142,7 +140,6 @@ var routines = [][]operation{
 	{swapRestored},
 	{swapRestored, update},
 	{shorten, ransomware},
-	{failOver},
 	{secondCopy},
 	{rotateDisks, endRotation},
 	{schedule},
@@ -229,9 +226,9 @@ var mishaps = [][]operation{
 	{release, deleteShare, deleteReplica},
 	{promote, update, paste},
 	{addTask, promote, promote},
-	{handOver, takeBack},
-	{handOver, promote, reverse},
-	{promote, reverse, handOver, promote, reverse},
+	{handOverShares, takeBack},
+	{handOverShares, promote, followPromotion},
+	{promote, followPromotion, handOverShares, promote},
 	{addRelay, update, runRelays, restoreReplica},
 	{addRelay, eraseReplica, promote},
 	{addRelay, update, runRelays, powerOff, deleteShare, restoreTask, powerOn},

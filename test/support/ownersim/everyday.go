@@ -115,6 +115,9 @@ func (s *sim) writeAndSync() bool {
 // execRestore restores a share into a folder that has one file of its own. It expects the newest label beside that
 // file. Simulated pools have no folders, so there it fetches only the label.
 func (s *sim) execRestore(ctx context.Context, c command) error {
+	if path.Base(c.object) == labelFile {
+		return s.execRestoreFile(ctx, c)
+	}
 	if s.Virtual {
 		c.object = path.Join(c.object, labelFile)
 		return s.execRestoreFile(ctx, c)
@@ -122,7 +125,7 @@ func (s *sim) execRestore(ctx context.Context, c command) error {
 	const kept = "newer work"
 	dir := s.t.TempDir()
 	s.must(os.WriteFile(filepath.Join(dir, payloadFile), []byte(kept), 0o600))
-	req := fileapi.RestoreFile{Path: c.object, To: dir, Missing: true, Undoable: true}
+	req := fileapi.RestoreFile{Path: c.object, To: dir}
 	if _, err := call(ctx, c.on, control.RouteFileRestore, "", req); err != nil {
 		return err
 	}

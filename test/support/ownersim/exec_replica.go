@@ -10,60 +10,14 @@ import (
 
 func (s *sim) execReplica(ctx context.Context, c command) error {
 	switch c.verb {
-	case "replica restore", "replica promote":
-		return s.execRestoreReplica(ctx, c)
-	case "replica reverse":
-		return s.execReverse(ctx, c)
-	case "replica verify":
-		return s.execVerify(ctx, c)
 	case "replica repair":
 		return s.execRepair(ctx, c)
 	case "replica delete":
 		return s.execDeleteReplica(ctx, c)
 	case "replica guard":
 		return s.execSetGuard(ctx, c)
-	case "replica acknowledge":
-		s.acknowledge(c)
-		return errorOf(call(ctx, c.on, control.RouteReplicaAcknowledge, c.object, control.AcknowledgeReplica{Snapshot: c.operand}))
 	}
 	return s.unknown(c)
-}
-
-// execReverse expects the new task to inherit the settings that the owner gave the one that it reverses.
-func (s *sim) execReverse(ctx context.Context, c command) error {
-	head, exists := last(s.disks.addressed(c.on, c.object))
-	if exists {
-		c.on.accepted[head.sender()] = true
-	}
-	clear(s.protected)
-	for _, share := range s.disks.shares(c.on) {
-		if s.promotions[share.UUID].Replica == head.Replica {
-			s.adopt(c.on, share.Path)
-		}
-	}
-	tasks, err := call(ctx, c.on, control.RouteTasks, "", control.TasksRequest{})
-	if err != nil {
-		return err
-	}
-	req := control.ReverseReplica{Pool: c.pool, EverySeconds: c.settings.EverySeconds}
-	done, err := call(ctx, c.on, control.RouteReplicaReverse, c.object, req)
-	if err != nil {
-		return err
-	}
-	for name, setting := range c.on.tasks { // the interval also applies to resumed tasks of the parts
-		isRelay := slices.ContainsFunc(tasks, func(t control.Task) bool { return t.Relay && t.Name == name })
-		if !isRelay && slices.Contains(s.familiesIn(head), s.contents[s.lastHeld[taskID{c.on, name}]].family) {
-			c.on.tasks[name] = setting.with(c.settings)
-		}
-	}
-	want, resumed := c.on.tasks[done.Task.Name]
-	source := s.node(head.sender())
-	original, _ := last(filter(s.disks, func(v volume) bool { return v.on == source && len(v.Tasks) > 0 && v.Origin() == head.Origin() }))
-	if !resumed && len(original.Tasks) == 1 && len(s.headsOf(s.shareOf(head))) == 1 {
-		want.TaskSettings = source.tasks[original.Tasks[0]].TaskSettings
-	}
-	c.on.tasks[done.Task.Name] = want.with(c.settings)
-	return nil
 }
 
 // familiesIn returns the families of the subvolumes that were nested in a snapshot.
@@ -97,8 +51,9 @@ func (s *sim) execVerify(ctx context.Context, c command) error {
 	history := s.disks.addressed(c.on, c.object)
 	head, exists := last(history)
 	sourceRotten := s.hasRottenOriginal(s.disks, head)
-	req := control.VerifyReplica{Deep: c.deep, VerifyScope: control.VerifyScope{NoNested: true}} // the oracle judges one replica
-	err := outcome(call(ctx, c.on, control.RouteReplicaVerify, c.object, req))
+	req := control.Verify{Share: c.object, Deep: c.deep, VerifyScope: control.VerifyScope{NoNested: true}} // the oracle judges one replica
+	end, err := call(ctx, c.on, control.RouteVerify, "", req)
+	err = outcome(end.Operation, err)
 	damaged := hasCode(err, problem.CodeReplicaDamaged)
 	if damaged {
 		s.suspectAll(history)

@@ -18,41 +18,26 @@ func (c *command) tolerance() fileapi.Tolerance {
 	return fileapi.Tolerance{AllowMissing: c.allowMissing, SkipDamaged: c.skipDamaged}
 }
 
-func (s *sim) execRestoreTask(ctx context.Context, c command) error {
+// execRestoreShare restores from a replica or a task.
+func (s *sim) execRestoreShare(ctx context.Context, c command) error {
 	id := taskID{c.on, c.object}
-	candidates := s.candidates(s.historyOfTask(id), s.lastHeld[id], c.snapshot)
-	req := control.RestoreTask{As: c.as, Snapshot: c.snapshot, Tolerance: c.tolerance()}
-	_, err := s.restore(c, c.as, candidates, func() error {
-		return outcome(call(ctx, c.on, control.RouteTaskRestore, c.object, req))
+	history, original := s.historyOfTask(id), s.lastHeld[id]
+	head, isReplica := last(s.disks.addressed(c.on, c.object))
+	if isReplica {
+		history, original = s.disks.addressed(c.on, c.object), s.shareOf(head)
+	}
+	req := control.RestoreShare{Share: c.object, As: c.as, At: c.snapshot, Tolerance: c.tolerance()}
+	var done control.Operation
+	share, err := s.restore(c, c.as, s.candidates(history, original, c.snapshot), func() (err error) {
+		done, err = call(ctx, c.on, control.RouteRestore, "", req)
+		return outcome(done, err)
 	})
-	return err
-}
-
-func (s *sim) execRestoreReplica(ctx context.Context, c command) error {
-	history := s.disks.addressed(c.on, c.object)
-	head, _ := last(history)
-	candidates := s.candidates(history, s.shareOf(head), c.snapshot)
-	originalName, _, _ := strings.Cut(c.object, "@")
-	promote := c.verb == "replica promote"
-	var done control.RestoredShare
-	share, err := s.restore(c, cmp.Or(c.as, originalName), candidates, func() (err error) {
-		if promote {
-			done, err = call(ctx, c.on, control.RouteReplicaPromote, c.object, control.PromoteReplica{As: c.as, Tolerance: c.tolerance()})
-			return err
-		}
-		req := control.RestoreReplica{As: c.as, Snapshot: c.snapshot, Tolerance: c.tolerance()}
-		done, err = call(ctx, c.on, control.RouteReplicaRestore, c.object, req)
-		return err
-	})
-	if err != nil {
+	if err != nil || !isReplica {
 		return err
 	}
 	from, _ := s.disks.find(share.ParentUUID)
 	if s.knownBad[from.UUID] && share.corrupt && done.Warning == "" {
 		s.fail("a damaged snapshot was restored without a warning: %s", from)
-	}
-	if promote {
-		s.promotions[share.UUID] = head
 	}
 	return nil
 }

@@ -26,10 +26,6 @@ func (s *sim) execSnapshot(ctx context.Context, c command) error {
 			delete(s.pinned, v.UUID) // the other parts of a set have the same name
 		}
 		return errorOf(call(ctx, c.on, onShare(control.RouteSnapshotUnpin), c.object, control.UnpinSnapshot{Snapshot: c.operand}))
-	case "snapshot acknowledge":
-		s.acknowledge(c)
-		req := control.AcknowledgeSnapshot{Snapshot: c.operand}
-		return errorOf(call(ctx, c.on, onShare(control.RouteSnapshotAcknowledge), c.object, req))
 	case "snapshot delete":
 		doomed := s.selected(c)
 		done, err := call(ctx, c.on, onShare(control.RouteSnapshotDelete), c.object, control.DeleteSnapshots{Snapshot: c.operand})

@@ -1,6 +1,7 @@
 package ownersim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,6 +39,21 @@ func (s *sim) execHandOver(ctx context.Context, c command) error {
 	return outcome(result.Operation, nil)
 }
 
+// execUndoHandover expects every share that is reported as taken back to be writable.
+func (s *sim) execUndoHandover(ctx context.Context, c command) error {
+	result, err := call(ctx, c.on, control.RouteHandOverShares, "", control.HandOverShares{Shares: c.shareNames(), To: c.to, Undo: true})
+	if err != nil {
+		return err
+	}
+	s.observe()
+	for _, change := range filter(result.Shares, func(change control.ShareChange) bool { return change.Error == nil && !change.Unchanged }) {
+		if share, exists := s.disks.share(c.on, change.Share); exists && share.ReadOnly && !result.EndedAt.IsZero() {
+			s.fail("after an undo, the share is still read-only: %s", share)
+		}
+	}
+	return outcome(result.Operation, nil)
+}
+
 func (s *sim) checkHandedOver(share volume, to *node, isSent bool) {
 	s.Tally.add(fmt.Sprintf("checked: handover, sent %t", isSent))
 	for _, v := range s.disks.tree(share) {
@@ -51,13 +67,17 @@ func (s *sim) checkHandedOver(share volume, to *node, isSent bool) {
 // execTakeOver runs a failover or failback. The plan lists the places to which the shares will be sent.
 func (s *sim) execTakeOver(ctx context.Context, c command) error {
 	n := c.on
-	req := control.TakeOver{Shares: c.shareNames(), All: c.all, From: c.from, Tolerance: c.tolerance()}
+	req := control.TakeOver{Shares: c.shareNames(), All: c.all, From: c.from, As: c.as, Tolerance: c.tolerance()}
 	route := control.RouteFailover
 	if c.verb == "failback" {
 		route = control.RouteFailback
 	}
 	clear(s.protected)
-	r := &reversion{takeover: &takeover{back: c.verb == "failback"}, names: req.Shares}
+	r := &reversion{takeover: &takeover{back: c.verb == "failback"}}
+	for _, name := range req.Shares {
+		share, _, _ := strings.Cut(name, "@")
+		r.names = append(r.names, cmp.Or(c.as, share))
+	}
 	isSource := func(name string) bool { return c.from == "" || c.from == name }
 	for _, source := range filter(s.nodes, func(source *node) bool { return source != n && isSource(source.Name()) }) {
 		n.accepted[source.Name()] = true
@@ -75,7 +95,9 @@ func (s *sim) execTakeOver(ctx context.Context, c command) error {
 	}
 	r.check = func(r *reversion, share volume) error {
 		s.Tally.add("checked: " + c.verb)
-		r.takeover.heads = filter(s.disks.heads(), func(v volume) bool { return v.place == share.place && isSource(v.sender()) })
+		r.takeover.heads = filter(s.disks.heads(), func(v volume) bool {
+			return v.place == share.place && (isSource(v.sender()) || v.isRelayed())
+		})
 		return s.checkTakenOver(r, share, c.allowMissing)
 	}
 	return s.revert(n, r, func() (control.ShareOperation, error) { return call(ctx, n, route, "", req) })
@@ -123,7 +145,10 @@ func (s *sim) checkTakenOver(r *reversion, share volume, allowMissing bool) erro
 func (s *sim) noteTakeover(r *reversion, share volume) {
 	_, existed := r.before.find(share.UUID)
 	delete(s.undoables, share.UUID)
-	heads := filter(r.takeover.heads, func(v volume) bool { return v.family == share.family && !v.isRelayed() })
+	heads := filter(r.takeover.heads, func(v volume) bool { return v.family == share.family })
+	if direct := filter(heads, func(v volume) bool { return !v.isRelayed() }); len(direct) > 0 {
+		heads = direct
+	}
 	if named := filter(heads, func(v volume) bool { return strings.HasPrefix(v.Replica, share.Path+"@") }); len(named) > 0 {
 		heads = named // the others may be clones
 	}

@@ -32,16 +32,6 @@ func (s *sim) execTask(ctx context.Context, c command) error {
 		s.stopTask(c)
 		delete(n.tasks, c.object)
 		return errorOf(call(ctx, n, control.RouteTaskArchive, c.object, control.TaskRequest{}))
-	case "task handover":
-		clear(s.protected)
-		if c.wait {
-			return errorOf(call(ctx, n, control.RouteTaskHandOverFollow, c.object, control.TaskRequest{}))
-		}
-		return errorOf(call(ctx, n, control.RouteTaskHandOver, c.object, control.TaskRequest{}))
-	case "task takeback":
-		return errorOf(call(ctx, n, control.RouteTaskTakeBack, c.object, control.TaskRequest{}))
-	case "task restore":
-		return s.execRestoreTask(ctx, c)
 	}
 	return s.unknown(c)
 }

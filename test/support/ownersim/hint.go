@@ -30,8 +30,8 @@ func (s *sim) pasteWarning() bool {
 	s.note(n, "warning %s: %s", w.Code, w.Text)
 	c, done := s.paste(n, w.Hints[0].String())
 	continued := len(w.Hints) > 1 && strings.HasPrefix(w.Hints[1].String(), "then")
-	besideOriginal := strings.HasSuffix(c.verb, " restore") && !strings.Contains(w.Text, c.as)
-	if !done || c.readOnly() || c.verb == "replica verify" || continued || besideOriginal || !s.available() {
+	besideOriginal := c.verb == "restore" && c.as != "" && !strings.Contains(w.Text, c.as)
+	if !done || c.readOnly() || c.verb == "verify" || continued || besideOriginal || !s.available() {
 		return true
 	}
 	s.Tally.add("checked: hint ends its warning")

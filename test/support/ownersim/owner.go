@@ -72,6 +72,11 @@ func replicaCommand(verb string, options ...string) func(*sim) bool {
 	}
 }
 
+func (s *sim) verifyCopy() bool {
+	head, ok := s.pickCopy()
+	return ok && s.try(head.on, "verify", s.disks.address(head), "--deep")
+}
+
 func policyCommand(verb string, options ...string) func(*sim) bool {
 	return func(s *sim) bool {
 		return s.at.policy != nil && s.try(s.at, append([]string{"policy", verb, policyName}, options...)...)
@@ -259,7 +264,7 @@ func (s *sim) restoreOptions(snapshots volumes) []string {
 	name, _ := pick(s, []string{s.name, s.newName(), s.newName()})
 	options := []string{"--as", name}
 	if v, ok := pick(s, snapshots); ok && s.oneIn(2) {
-		options = append(options, "--snapshot", v.snapshotName())
+		options = append(options, "--at", v.snapshotName())
 	}
 	if tolerance, _ := pick(s, []string{"--allow-missing", "--skip-damaged"}); s.oneIn(4) {
 		options = append(options, tolerance)
@@ -273,7 +278,7 @@ func (s *sim) replicaOf(t control.Task) volumes {
 
 func (s *sim) restoreTask() bool {
 	t, ok := s.pickTask()
-	return ok && s.try(s.at, append([]string{"task", "restore", t.Name}, s.restoreOptions(s.replicaOf(t))...)...)
+	return ok && s.try(s.at, append([]string{"restore", t.Name}, s.restoreOptions(s.replicaOf(t))...)...)
 }
 
 func (s *sim) restoreReplica() bool {
@@ -282,7 +287,7 @@ func (s *sim) restoreReplica() bool {
 		return false
 	}
 	options := s.restoreOptions(s.disks.replica(head.replicaID()))
-	return s.try(head.on, append([]string{"replica", "restore", s.disks.address(head)}, options...)...)
+	return s.try(head.on, append([]string{"restore", s.disks.address(head)}, options...)...)
 }
 
 // abandonRestore presses Ctrl-C during the restore of the oldest snapshot and asks for another one at once.
@@ -294,13 +299,13 @@ func (s *sim) abandonRestore() bool {
 	snapshots := s.replicaOf(t)
 	ctx, cancel := context.WithTimeout(s.t.Context(), s.moment())
 	defer cancel()
-	if s.runIn(ctx, s.at, "task", "restore", t.Name, "--as", s.newName(), "--snapshot", snapshots[0].snapshotName()) != nil {
+	if s.runIn(ctx, s.at, "restore", t.Name, "--as", s.newName(), "--at", snapshots[0].snapshotName()) != nil {
 		s.Tally.add("checked: unfinished restore")
 	}
 	if s.oneIn(3) {
 		s.try(s.at, "task", "cancel", t.Name)
 	}
-	return s.try(s.at, append([]string{"task", "restore", t.Name}, s.restoreOptions(snapshots[1:])...)...)
+	return s.try(s.at, append([]string{"restore", t.Name}, s.restoreOptions(snapshots[1:])...)...)
 }
 
 // promoted reports whether a live share took over from the replica of head.
@@ -321,17 +326,17 @@ func (s *sim) promote() bool {
 		}
 		s.move(head.on, s.name, s.newName())
 	}
-	return s.try(head.on, "replica", "promote", s.disks.address(head), "--as", s.name)
+	return s.try(head.on, "failover", s.disks.address(head), "--as", s.name)
 }
 
-// reverse replicates a promoted share back. The episode continues on its new appliance.
-func (s *sim) reverse() bool {
+// repeatFailover completes a failover. The episode continues on its new appliance.
+func (s *sim) repeatFailover() bool {
 	head, ok := pick(s, filter(s.episodeReplicas(), func(v volume) bool { return s.promoted(v) && v.pool == Pool }))
 	if !ok {
 		return false
 	}
 	s.at = head.on
-	return s.try(head.on, "replica", "reverse", s.disks.address(head), "--every", hourly)
+	return s.try(head.on, "failover", s.disks.address(head))
 }
 
 // pickSnapshot returns a snapshot of the episode's share on either side, and the name that selects its list.

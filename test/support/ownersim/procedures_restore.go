@@ -16,10 +16,10 @@ func (s *sim) inspectRestore() bool {
 	}
 	name := s.newName()
 	n := s.at
-	words := []string{"task", "restore", s.mustPickTask().Name, "--as", name}
+	words := []string{"restore", s.mustPickTask().Name, "--as", name}
 	if home, _ := pick(s, s.homes[share.UUID]); s.oneIn(2) && !home.isVault() { // only a task restores from a vault
 		n = home.on
-		words = []string{"replica", "restore", home.name, "--as", name}
+		words = []string{"restore", home.name, "--as", name}
 	}
 	s.complete(n, name, words...)
 	s.pause()
@@ -65,7 +65,7 @@ func (s *sim) rollBackTo(good volume, isAlarmed bool) bool {
 	original := s.disks.tree(share)
 	name := s.newName()
 	aside := s.newName()
-	s.complete(s.at, name, "task", "restore", s.mustPickTask().Name, "--snapshot", good.snapshotName(), "--as", name)
+	s.complete(s.at, name, "restore", s.mustPickTask().Name, "--at", good.snapshotName(), "--as", name)
 	s.unpinAll()
 	restored, _ := s.disks.share(s.at, name)
 	if got, want := s.layoutOf(s.disks, restored), s.layoutOf(s.disks, share); !maps.EqualFunc(got, want, sameFamily) {
@@ -126,7 +126,7 @@ func (s *sim) restoreDeleted() bool {
 	s.eraseTree(share)
 	s.powerOn()
 	s.pause()
-	s.complete(s.at, s.name, "task", "restore", t.Name, "--as", s.name)
+	s.complete(s.at, s.name, "restore", t.Name, "--as", s.name)
 	restored, _ := s.share()
 	s.succeed(original, restored)
 	s.pause()
@@ -140,7 +140,7 @@ func (s *sim) restoreFile() bool {
 	v, _ := pick(s, s.disks.tree(share))
 	if ok {
 		s.expectOrder()
-		s.must(s.run(s.at, "file", "restore", path.Join(v.Path, labelFile)))
+		s.must(s.run(s.at, "restore", path.Join(v.Path, labelFile)))
 	}
 	return ok
 }

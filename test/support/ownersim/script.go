@@ -13,7 +13,7 @@ import (
 //	seed 7
 //	1 episode on nas-a with "photos"
 //	2   corrupt a replica
-//	3   replica verify
+//	3   verify
 //	4 tidy up
 //
 // The seed determines the set-up. Together with the number of a line, it also determines the random choices and the new

@@ -10,7 +10,7 @@ import (
 const exampleScript = `seed 7
  1 episode on nas-b with "Ann's $files"
  2   corrupt a replica
- 5   replica verify
+ 5   verify
  6   task run --full
 14 tidy up
 `

@@ -154,7 +154,7 @@ func (s *sim) tidyTasks(n *node, targets map[btrfs.UUID]*node) {
 			continue
 		}
 		if t.Phase.InHandover() {
-			s.try(n, "task", "takeback", t.Name)
+			s.try(n, "handover", t.Pool+":"+t.Share, "--undo")
 		}
 		s.try(n, "task", "archive", t.Name)
 	}
@@ -191,7 +191,7 @@ func (s *sim) tidyRuns(n *node, targets map[btrfs.UUID]*node) {
 			continue
 		}
 		if t.Phase.InHandover() { // a rollback has recreated the share
-			s.must(s.run(n, "task", "takeback", t.Name))
+			s.must(s.run(n, "handover", t.Pool+":"+t.Share, "--undo"))
 		}
 		if !t.Enabled {
 			s.must(s.run(n, "task", "enable", t.Name))

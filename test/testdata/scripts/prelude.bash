@@ -4,6 +4,13 @@ set -euo pipefail
 sudo() { "$@"; }
 btrmesh() { if [ -t 0 ]; then "$PROGRAM" "$@"; else "$PROGRAM" --yes "$@"; fi; }
 
+# renamed OLD NEW ARGUMENT... runs the command OLD with a release, and its replacement NEW with the current code.
+renamed() {
+  local words
+  if "$PROGRAM" help verify &>/dev/null; then read -ra words <<<"$2"; else read -ra words <<<"$1"; fi
+  btrmesh "${words[@]}" "${@:3}"
+}
+
 # as_admin ARGUMENT... runs btrmesh as a member of btrmesh-admin. It needs the step "groups".
 ADMIN=61002
 as_admin() { setpriv --reuid $ADMIN --regid $ADMIN --clear-groups "${BTRMESH_SOCKET%/*}/btrmesh" "$@"; }
@@ -38,4 +45,4 @@ code() { grep -oE 'b[mgv]1-[[:alnum:]_-]+' | sed -n 1p; }
 key() { grep -oE '[0-9A-Z]{4}(-[0-9A-Z]{4}){7}' | sed -n 1p; }
 
 # newest REPLICA prints the name of its newest snapshot.
-newest() { btrmesh replica snapshots "$1" | grep -oE '[0-9]{8}T[0-9.]+Z' | sed -n 1p; }
+newest() { renamed 'replica snapshots' 'snapshot list' "$1" | grep -oE '[0-9]{8}T[0-9.]+Z' | sed -n 1p; }

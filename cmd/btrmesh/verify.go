@@ -1,0 +1,68 @@
+package main
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/problem"
+	"btrmesh/mesh/core/control"
+)
+
+func verifyCommand() command {
+	return leaf{
+		name: "verify", args: []string{"[SHARE]"}, slow: true, run: runVerify,
+		flags: append([]cli.Flag{
+			flagDeep.define("for a replica, also compare its files with the source, as always happens for a share"),
+			flagCancel.define("cancel the running verification or repair"),
+		}, verifyScopeFlags()...),
+		help: commandDoc{
+			summary: "Prove that the copies of a share are intact, in all places",
+			details: "On the source, each appliance, disk and vault reads the newest snapshot of its copy, and compares it with the share's. " +
+				"That downloads the snapshot from a vault. On a target, SHARE is a replica: without --deep, it checks only that each " +
+				"snapshot is as it was received, and that no damage is known. It includes nested subvolumes. Without SHARE, it verifies everything.",
+			examples: []string{"btrmesh verify photos", "btrmesh verify photos@nas-a --deep"},
+		},
+	}.command()
+}
+
+// runVerify follows a verification to its end. Ctrl-C does not cancel it.
+func runVerify(s *session) error {
+	req := control.Verify{Share: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel), VerifyScope: s.verifyScope()}
+	done, err := follow(s, control.RouteVerify, req, func(v control.Verified) control.Run { return asRun(v.Operation) },
+		func(control.Verified) string {
+			return "the verification continues in the background. Repeat the command to follow it, or add --cancel to stop it."
+		})
+	switch {
+	case err != nil:
+		return err
+	case done.EndedAt.IsZero():
+		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon stopped before the verification was complete.")
+	case s.json:
+	case req.Cancel:
+		err = s.note("✓ the verification of " + done.Subject + " was cancelled.")
+	default:
+		err = s.printProofs(done.Copies)
+	}
+	if err == nil && done.Error != nil {
+		return done.Error
+	}
+	return err
+}
+
+var proofMarks = map[control.Proof]string{
+	control.ProofPassed: "✓", control.ProofDamaged: "✗", control.ProofAway: "-", control.ProofUnknown: "?",
+}
+
+// printProofs prints one line for each copy.
+func (s *session) printProofs(copies []control.VerifiedCopy) error {
+	var lines, notes []string
+	for _, c := range copies {
+		lines = append(lines, proofMarks[c.Proof]+" "+s.VerifiedCopy(c, s.places(c.Appliance + ":" + c.Pool)[0]))
+		if c.Verified != nil {
+			notes = append(notes, warningLines(c.Verified.Spoilt, "")...)
+		}
+	}
+	if err := s.block(lines...); err != nil {
+		return err
+	}
+	return s.note(notes...)
+}
