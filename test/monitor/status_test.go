@@ -92,7 +92,7 @@ func TestReplica_LateWhenSourceIsOffline(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.Halt()
 		time.Sleep(3 * time.Minute)
-		if r := b.Overview().Receive[0]; r.State != control.StateLate || r.Reason != "its source is offline" {
+		if r := b.Overview().Receive[0]; r.State != control.StateLate || r.Reason != "nas-a is offline" {
 			t.Errorf("replica is %s: %q", r.State, r.Reason)
 		}
 		a.Start()

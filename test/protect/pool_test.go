@@ -28,7 +28,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		b.Volume = meshtest.NewVolume(b.Fake)
 		b.Start()
 		time.Sleep(3 * time.Minute)
-		a.WantState(task, control.StateOK, "") // the old disk may come back
+		a.WantState(task, control.State(control.CopyUnknown), "unavailable") // the old disk may come back
 		b.WantWarning(control.Degraded, "pool tank is not mounted: another file system is at /fake/tank")
 
 		plan, err := b.AdoptPool(b.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
@@ -36,7 +36,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 			t.Errorf("plan is %+v, %v", plan.Plan, err)
 		}
 		time.Sleep(3 * time.Minute)
-		a.WantState(task, control.StateOK, "") // nothing was changed
+		a.WantState(task, control.State(control.CopyUnknown), "unavailable") // nothing was changed
 		for _, unchanged := range []bool{false, true} {
 			if done, err := b.AdoptPool(b.Ctx(), control.AdoptPool{Pool: "tank"}); err != nil ||
 				done.Unchanged != unchanged {

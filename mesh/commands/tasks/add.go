@@ -42,7 +42,6 @@ type Request struct {
 	Settings  task.Settings // zero fields take the defaults of the Ends
 	NoVerify  bool
 	LocalOnly bool
-
 }
 
 // Added is the result of Add.

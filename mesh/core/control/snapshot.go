@@ -36,7 +36,7 @@ type SnapshotCopy struct {
 	Alarm     string   `json:"alarm,omitempty"`   // "mass_change" or "abandoned_branch" until it is acknowledged
 
 	// Only the list of a replica in a local pool has these. The size needs quotas.
-	Path string `json:"path,omitempty"`
+	Path            string `json:"path,omitempty"`
 	ReferencedBytes *int64 `json:"referenced_bytes,omitempty"`
 
 	// MissingParts has the paths of the nested subvolumes whose state of that time the pool lacks, except the excluded ones.

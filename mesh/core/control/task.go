@@ -14,7 +14,7 @@ import (
 // State is the one-word status of a task or replica.
 type State string
 
-// The states. A task or replica whose copy has a problem is never StateOK, and takes its CopyState if none of these fits.
+// The states. A task or replica whose copy has a problem takes its CopyState instead of StateOK.
 // More may be added, so clients should display unknown ones as they are.
 const (
 	StateOK        State = "ok"

@@ -23,7 +23,7 @@ type VerifiedCopy struct {
 	Share     string         `json:"share"` // or the address of a replica
 	Appliance string         `json:"appliance"`
 	Pool      string         `json:"pool"`
-	Proof   Proof        `json:"proof"`
+	Proof     Proof          `json:"proof"`
 	Verified  *Verification  `json:"verified,omitempty"` // if it has passed
 	Error     *problem.Error `json:"error,omitempty"`    // if it is damaged or unknown
 }

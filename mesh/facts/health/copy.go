@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
@@ -17,6 +18,7 @@ type Copy struct {
 	inventory.Copy
 	Health   Standing
 	Writer   inventory.Task // zero if no member reports one
+	Origin   certs.ID       // the appliance of its share, which differs from its sender after a relay
 	Age      time.Duration
 	Lateness Severity
 	Away     bool     // its place may be absent, and is. Offline also covers an unreachable holder.
@@ -114,7 +116,7 @@ func (p Protection) sharesDiskWith(inv *inventory.Inventory, c inventory.Copy) b
 
 // awaitedCopy returns the copy of a task whose place reports none.
 func awaitedCopy(inv *inventory.Inventory, t inventory.Task) Copy {
-	c := Copy{Writer: t, Away: inv.IsAway(t)}
+	c := Copy{Writer: t, Origin: t.Share.Appliance, Away: inv.IsAway(t)}
 	c.ID = inventory.ReplicaID{Source: t.Share.Appliance, Holder: t.Target, Key: t.Key}
 	c.PoolName = t.TargetPool
 	c.Health = judgeAwaited(inv, t)
@@ -124,7 +126,7 @@ func awaitedCopy(inv *inventory.Inventory, t inventory.Task) Copy {
 // assessCopy judges one reported copy of the share p. writer may be zero.
 func assessCopy(inv *inventory.Inventory, p Protection, reported inventory.Copy, writer inventory.Task, now time.Time) Copy {
 	all := inv.CopiesOf(reported.Share)
-	c := Copy{Copy: reported, Writer: writer}
+	c := Copy{Copy: reported, Writer: writer, Origin: p.Share.Appliance}
 	c.SourceDamaged = c.SourceDamaged && isDirect(inv, p.Share, reported)
 	if c.State == inventory.Intact && failedAsRelay(inv, reported, all) {
 		c.State = inventory.Damaged

@@ -39,6 +39,7 @@ var fixedReasons = map[control.CopyReason]string{
 func (svc *Service) copyText(c health.Copy) string {
 	source := svc.Peers.NameOf(c.ID.Source)
 	holder := svc.Peers.NameOf(c.ID.Holder)
+	origin := svc.Peers.NameOf(c.Origin)
 	reason := c.Health.Reason
 	switch {
 	case c.Health.State == control.CopyPromoted:
@@ -60,9 +61,9 @@ func (svc *Service) copyText(c health.Copy) string {
 		control.ReasonArchived:      "its task is archived on " + source,
 		control.ReasonHolderOffline: holder + " is offline",
 		control.ReasonNoReport:      holder + " has not reported lately",
-		control.ReasonSourceRemoved: "its source is not in the mesh",
-		control.ReasonSourceOffline: "its source is offline",
-		control.ReasonSourceOff:     "the replication service is off on " + source,
+		control.ReasonSourceRemoved: origin + " is not in the mesh",
+		control.ReasonSourceOffline: origin + " is offline",
+		control.ReasonSourceOff:     "the replication service is off on " + origin,
 		control.ReasonHolderOff:     "the replication service is off on " + holder,
 		control.ReasonNoRun:         cmp.Or(c.Writer.Failure, "no recent run from "+source),
 	}

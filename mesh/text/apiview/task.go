@@ -189,10 +189,12 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	return svc.withHealth(shown, tree, svc.Inventory.Live(tree.Inventory, t))
 }
 
-// withHealth adds the state of the copy of a task. That replaces StateOK if the copy has a problem.
+// withHealth adds the state of the copy of a task. That replaces StateOK if the copy has a problem, unless the task is
+// a relay that has forwarded all that it got.
 func (svc *Service) withHealth(shown control.Task, tree *sharetree.Tree, live inventory.Task) control.Task {
 	shown.Health = svc.CopyHealth(health.OfTask(tree, live, svc.Now()))
-	if shown.State == control.StateOK && shown.Health.State.IsProblem() {
+	awaitsOrigin := shown.Relay && (shown.Health.State == control.CopyLate || shown.Health.State == control.CopyOrphaned)
+	if shown.State == control.StateOK && shown.Health.State.IsProblem() && !awaitsOrigin {
 		shown.State = control.State(shown.Health.State)
 		shown.Reason = shown.Health.Text
 		if shown.Failure != nil {
