@@ -56,7 +56,7 @@ func TestGateway_SharesReplicateBehindEveryKindOfRouter(t *testing.T) {
 				t.Errorf("that does not suit the path %q", c.path)
 			}
 			shown := map[string]string{control.PathDirect: "direct", control.PathGateway: "via " + server.Addr}[c.path]
-			for _, command := range [][]string{{"status"}, {"ping", "nas-b", "--count", "1"}, {"doctor"}} {
+			for _, command := range [][]string{{"status", "--verbose"}, {"ping", "nas-b", "--count", "1"}, {"doctor", "--verbose"}} {
 				if out, _, _ := a.Run(command...); !strings.Contains(out, shown) {
 					t.Errorf("%s does not say %q:\n%s", command[0], shown, out)
 				}

@@ -146,6 +146,9 @@ func (svc *Service) probeIfDue(ctx context.Context, v *vaultpool.Vault) {
 		svc.changeCare(v, func(c *care) { c.probedDisk = disk })
 		v.Probe(ctx)
 	}
+	if disk.Path != "" && v.View().IsOpen() { // or else LeftBehind would wake the disk, at the first status after a mount or a sync
+		svc.InspectOnce(ctx, disk)
+	}
 }
 
 // diskOf returns the local disk that has v, or zero. isIdle means that the last probe got a clear answer from that disk,
