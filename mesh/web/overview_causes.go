@@ -138,7 +138,9 @@ func (l locale) withTaskTitle(text string, about control.Condition, tasks []cont
 
 // heldFor returns the index in st.Receive of a replica from an appliance that could be failed over, or -1.
 func heldFor(appliance string, st control.Status) int {
-	return slices.IndexFunc(st.Receive, func(r control.Replica) bool { return r.Source == appliance && r.Health.State != control.CopyPromoted })
+	return slices.IndexFunc(st.Receive, func(r control.Replica) bool {
+		return r.Source == appliance && r.Health.State != control.CopyPromoted
+	})
 }
 
 // offlineLinks returns what the owner can do about an appliance that is off for good, or on purpose.

@@ -122,7 +122,8 @@ var copyStateCases = map[string]struct {
 		kinds: []placeKind{onDisk, inVault}, change: (*oneCopy).unplug, want: control.CopyAway, reason: control.ReasonUnplugged, word: "Away",
 	},
 	"late": {
-		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOff, word: "Late", hint: "on nas-a: sudo btrmesh service on",
+		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOff, word: "Late",
+		hint:   "on nas-a: sudo btrmesh service on",
 		change: func(c *oneCopy) { c.a.SwitchService(false); time.Sleep(4 * time.Minute) },
 	},
 	"overdue": {
@@ -130,18 +131,21 @@ var copyStateCases = map[string]struct {
 		change: func(c *oneCopy) { c.unplug(); time.Sleep(time.Minute); c.a.Cluster.Advance(2 * time.Hour) },
 	},
 	"dead source": {
-		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOffline, word: "Late", hint: "btrmesh failover --all --from nas-a",
+		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOffline, word: "Late",
+		hint:   "btrmesh failover --all --from nas-a",
 		change: func(c *oneCopy) { c.halt(c.a); time.Sleep(4 * time.Minute) },
 	},
 	"full": {
-		kinds: inPools, change: (*oneCopy).fill, want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused", hint: "btrmesh space",
+		kinds: inPools, change: (*oneCopy).fill, want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused",
+		hint: "btrmesh space",
 	},
 	"full and unplugged": {
 		kinds: []placeKind{onDisk}, change: func(c *oneCopy) { c.fill(); c.unplug() },
 		want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused",
 	},
 	"over quota": {
-		kinds: []placeKind{onNAS}, want: control.CopyRefused, reason: control.ReasonQuota, word: "Refused", hint: "pool allow tank nas-a --quota ",
+		kinds: []placeKind{onNAS}, want: control.CopyRefused, reason: control.ReasonQuota, word: "Refused",
+		hint: "pool allow tank nas-a --quota ",
 		change: func(c *oneCopy) {
 			meshtest.Allow(c.b.T, c.b, control.AllowPool{QuotaBytes: 100 << 10})
 			c.failSync()
@@ -162,7 +166,10 @@ var copyStateCases = map[string]struct {
 		kinds: []placeKind{onNAS}, want: control.CopyDamaged, reason: control.ReasonCorrupt, word: "Damaged",
 		change: func(c *oneCopy) { c.b.DamageReplica("one") },
 	},
-	"asleep": {kinds: []placeKind{onDisk}, change: func(c *oneCopy) { c.halt(c.b) }, want: control.CopyAway, reason: control.ReasonAsleep, word: "Away"},
+	"asleep": {
+		kinds: []placeKind{onDisk}, want: control.CopyAway, reason: control.ReasonAsleep, word: "Away",
+		change: func(c *oneCopy) { c.halt(c.b) },
+	},
 	"silent holder": {
 		kinds: []placeKind{onNAS}, want: control.CopyUnknown, reason: control.ReasonHolderOffline, word: "Unknown",
 		change: func(c *oneCopy) { c.halt(c.b) },

@@ -245,7 +245,8 @@ func gaugeCopies(gauge gaugeFactory, shares []control.Protection) {
 	for _, p := range shares {
 		for _, c := range p.AllCopies() {
 			h := c.Health
-			problem(boolValue(h.State.IsProblem()), p.Appliance, p.Share, p.ShareUUID.String(), c.Appliance, c.Pool, string(h.State), string(h.Reason))
+			hasProblem := boolValue(h.State.IsProblem())
+			problem(hasProblem, p.Appliance, p.Share, p.ShareUUID.String(), c.Appliance, c.Pool, string(h.State), string(h.Reason))
 		}
 	}
 }

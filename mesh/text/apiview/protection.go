@@ -31,7 +31,8 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 		shown.Copies = append(shown.Copies, svc.copyOf(c))
 	}
 	for _, c := range p.Lacking {
-		shown.Lacking = append(shown.Lacking, control.Copy{Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Health: svc.CopyHealth(c)})
+		lacking := control.Copy{Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Health: svc.CopyHealth(c)}
+		shown.Lacking = append(shown.Lacking, lacking)
 	}
 	if p.Status == health.Paused {
 		shown.Hints = svc.Adviser.ForPaused(p)
