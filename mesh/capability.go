@@ -10,7 +10,9 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 )
 
 // Limitations returns a warning for each problem that restricts the daemon without preventing
@@ -44,7 +46,7 @@ func Limitations() ([]control.Condition, error) {
 		return warnings, nil
 	}
 	return append(warnings, control.Condition{
-		Code: "daemon.capability", Level: control.Degraded, Text: strings.Join(problems, " "),
+		Code: warncode.DaemonCapability, Level: control.Degraded, Text: phrase.Of(strings.Join(problems, " ")),
 		Hints: hint.List{hint.PermitDaemon.For(missing...)},
 	}), nil
 }
@@ -81,8 +83,8 @@ func oldKernel(release string) []control.Condition {
 		return nil
 	}
 	return []control.Condition{{
-		Code: "kernel.old", Level: control.Degraded,
-		Text: fmt.Sprintf("Linux %s is not supported; btrmesh requires 6.1 or later. "+
+		Code: warncode.KernelOld, Level: control.Degraded,
+		Text: phrase.Sprintf("Linux %s is not supported; btrmesh requires 6.1 or later. "+
 			"Replication may fail or produce replicas that differ from their source.", release),
 		Hints: hint.List{hint.Say("upgrade the system, or install a newer kernel on it: Debian 12 has 6.1")},
 	}}

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/web"
 )
 
@@ -51,8 +53,8 @@ func (n *Node) configConditions() (list []control.Condition) {
 	for _, name := range n.hooks.Idle() {
 		path := filepath.Join(n.hooks.Dir, name)
 		list = append(list, control.Condition{
-			Code: "hook.idle", Subject: path, Level: control.Note,
-			Text:  path + " never runs: a hook's name must start with its event, such as before-snapshot.",
+			Code: warncode.HookIdle, Subject: path, Level: control.Note,
+			Text:  phrase.Sprintf("%s never runs: a hook's name must start with its event, such as before-snapshot.", path),
 			Hints: hint.List{hint.Shell("sudo mv %s %s", path, filepath.Join(n.hooks.Dir, "before-snapshot-"+name))},
 		})
 	}

@@ -140,8 +140,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.alerts = &alert.Teller{
 		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Causes: n.services.Warnings.Problems,
 		Stale: n.services.Warnings.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log, Now: n.now,
-		Link:   func() string { return n.web.RemoteURL() },
-		Reword: func(text string) string { return n.services.View.Glossary().ForTerminal(text) },
+		Link: func() string { return n.web.RemoteURL() },
 	}
 	n.api = api.New(api.Engine{
 		Me: n.me, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Build: cfg.Version, Started: n.started,

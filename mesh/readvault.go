@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/files/browse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
@@ -49,7 +50,7 @@ func ReadVault(ctx context.Context, access control.AddVault, askKey func() (stri
 	}
 	b := visit.Backup()
 	for _, gap := range visit.InheritedGaps() {
-		b.Gaps = append(b.Gaps, problem.Silence{Appliance: string(b.Kind), Pool: b.Location, Reason: gap.Reason, Incomplete: true})
+		b.Gaps = append(b.Gaps, problem.Silence{Appliance: string(b.Kind), Pool: b.Location, Reason: phrase.Of(gap.Reason), Incomplete: true})
 	}
 	return b, nil
 }

@@ -53,7 +53,7 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 		"snapshot": rec.Snapshot, "bytes": strconv.FormatInt(rec.StreamBytes, 10),
 	}
 	if at == hook.AfterFailure {
-		facts["error"] = runs.ReasonOf(rec)
+		facts["error"] = runs.ReasonOf(rec).String()
 	}
 	if err := n.hooks.Run(context.WithoutCancel(ctx), at, facts); err != nil {
 		event.HookFailed(rec.Task, err).Publish(n.log)

@@ -34,7 +34,7 @@ func TestSchedule_LimitsRunsPerTarget(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if got := a.Shown(tasks[3]); got.State != control.StateWaiting ||
-			got.Reason != "waits for runs of share0-nas-b, share1-nas-b to nas-b (2 at a time), 2nd in line" {
+			got.Reason.String() != "waits for runs of share0-nas-b, share1-nas-b to nas-b (2 at a time), 2nd in line" {
 			t.Errorf("%s is %s: %q", tasks[3], got.State, got.Reason)
 		}
 		time.Sleep(20 * time.Second)

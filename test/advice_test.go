@@ -90,6 +90,36 @@ func TestLayers_OnlyHintsSpellOutCommands(t *testing.T) {
 	})
 }
 
+// mentionOfFlag matches a flag in a sentence.
+var mentionOfFlag = regexp.MustCompile(`(^|\s)--[a-z][a-z-]+[ .,:;]|\s--[a-z]`)
+
+// namesFlag finds a flag in a sentence that a page may show.
+func namesFlag(node ast.Node, _ *types.Info) (isBroken, descends bool) {
+	switch n := node.(type) {
+	case *ast.CallExpr:
+		marksIt := []string{"phrase.Option", "phrase.ForTerminal", "problem.BadFlags", "hint.Shell", "declare"}
+		return false, !slices.Contains(marksIt, types.ExprString(n.Fun))
+	case *ast.KeyValueExpr:
+		return false, types.ExprString(n.Key) != "usage" // the help of a flag
+	case *ast.BasicLit:
+		return mentionOfFlag.MatchString(strings.Trim(n.Value, `"`)), false
+	}
+	return false, true
+}
+
+//test:full
+func TestLayers_SentencesMarkTheirFlags(t *testing.T) {
+	isForTerminals := func(pkg string) bool {
+		isOfDaemon := strings.HasPrefix(pkg, "mesh/") || strings.HasPrefix(pkg, "files/") || pkg == "internal/fail"
+		return !isOfDaemon || slices.Contains([]string{"mesh/text/samba", "mesh/text/say", "mesh/web", "mesh/web/remedy"}, pkg)
+	}
+	rule(namesFlag).enforce(t, isForTerminals, "names a flag; use phrase.Option", map[string]bool{
+		`_ = "choose it with --to"`:        true,
+		`_ = "--at needs a time"`:          true,
+		`_ = hint.Sync.With("--to", verb)`: false,
+	})
+}
+
 // buildsRecoveryHint finds a method call on a command that recovers or moves shares. Using one as a pattern is allowed.
 func buildsRecoveryHint(node ast.Node, _ *types.Info) (isBroken, descends bool) {
 	commands := []string{

@@ -199,7 +199,7 @@ func (l leaf) action(c *cli.Context) error {
 		err = l.run(s)
 	}
 	if err != nil {
-		return s.namedError(err)
+		return err
 	}
 	return s.warnOnce(s.emptyValueWarnings()) // last, because many commands refuse an empty value
 }

@@ -265,7 +265,7 @@ func runApplianceRemove(s *session) error {
 		case c.Unchanged:
 			return nil
 		case p != nil && p.Removal == nil: // it was removed earlier
-			return s.confirm("appliance", c.Appliance, append([]string{"This will " + p.Would + "."}, factLines(p.Facts)...)...)
+			return s.confirm("appliance", c.Appliance, append([]string{"This will " + p.Would.String() + "."}, factLines(p.Facts)...)...)
 		case p == nil:
 			return problem.Errorf(problem.CodeInternal, "the daemon returned no preview of the removal.")
 		case p.Refused != nil:

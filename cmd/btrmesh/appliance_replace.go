@@ -18,7 +18,7 @@ func runApplianceReplace(s *session) error {
 		return replacementLines(r)
 	}
 	err := askConfirmed(s, control.RouteApplianceReplace, req, func(r control.Replacement) error {
-		return s.confirm("lost appliance's", r.Appliance, "This will "+r.Plan.Would+", which can then read them. It cannot be undone.")
+		return s.confirm("lost appliance's", r.Appliance, "This will "+r.Plan.Would.String()+", which can then read them. It cannot be undone.")
 	}, lines)
 	if err != nil || s.dry.DryRun || lost.Successor != "" {
 		return err

@@ -4,6 +4,7 @@ import (
 	"io"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/textfile"
@@ -57,9 +58,9 @@ func runApply(s *session) error {
 			first = "Would make " + count + " (nothing changed):"
 		}
 		return slices.Concat([]string{first},
-			each(a.Changes, func(f control.Fact) string { return "  " + f.Name + ": " + f.Text }),
+			each(a.Changes, func(f control.Fact) string { return "  " + f.Name + ": " + f.Text.String() }),
 			factLines(slices.Concat(s.NewCopies(a.Placed), s.EditedHistory(a.History))),
-			each(a.Warnings, func(w string) string { return "  warning: " + w }))
+			each(phrase.Strings(a.Warnings), func(w string) string { return "  warning: " + w }))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/text/say"
 )
@@ -100,10 +101,10 @@ func needsCommand(c *cli.Context) error {
 	name, fix := c.Args().First(), helpHint(c)
 	if name == "" {
 		e := problem.Usage("%s needs a command.", c.Command.HelpName)
-		e.Facts = each(c.Command.Subcommands,
-			func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) })
+		e.Facts = phrase.Each(each(c.Command.Subcommands,
+			func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) }))
 		if commandPath(c) == "" {
-			e.Facts = overviewLines()
+			e.Facts = phrase.Each(overviewLines())
 		}
 		return e.Hint(fix)
 	}

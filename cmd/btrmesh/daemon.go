@@ -17,10 +17,12 @@ import (
 
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/say"
 )
 
@@ -147,8 +149,8 @@ func (s *session) reload(
 	c, err := s.settings()
 	if err != nil {
 		notice.Store(&control.Condition{
-			Code: "config.not_read", Level: control.Degraded,
-			Text:  "the configuration could not be reloaded, and the next start will fail: " + err.Error(),
+			Code: warncode.ConfigNotRead, Level: control.Degraded,
+			Text:  phrase.Sprintf("the configuration could not be reloaded, and the next start will fail: %s", err),
 			Hints: hint.List{hint.SignalDaemon.Intro("after fixing it")},
 		})
 		log.Error("configuration reload failed, keeping the current settings", "err", err)
@@ -160,8 +162,8 @@ func (s *session) reload(
 	log.Info("configuration reloaded", "log_level", strings.ToLower(c.Log.Level.String()))
 	if changed := conf.Changed(running, c); len(changed) > 0 {
 		notice.Store(&control.Condition{
-			Code: "config.changed", Level: control.Note,
-			Text:  "restart btrmesh to apply these configuration changes: " + strings.Join(changed, ", ") + ".",
+			Code: warncode.ConfigChanged, Level: control.Note,
+			Text:  phrase.Sprintf("restart btrmesh to apply these configuration changes: %s.", strings.Join(changed, ", ")),
 			Hints: hint.List{hint.RestartDaemon},
 		})
 		log.Warn("restart btrmesh to apply the changed settings", "settings", changed)

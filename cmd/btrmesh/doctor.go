@@ -104,7 +104,7 @@ func runPing(s *session) error {
 		if !ok || e.Code != problem.CodePeerUnreachable || lost == total {
 			return err
 		}
-		if err := s.note(e.Msg); err != nil {
+		if err := s.note(e.Msg.String()); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -200,7 +201,7 @@ func (f *fake) doctor(_ context.Context, r control.DoctorRequest) ([]control.Che
 	if r.Appliance != "" {
 		all = append(all, control.Check{
 			Name: "reach", Result: control.CheckFail,
-			Text: r.Appliance + " did not answer at 192.168.1.11:7945 (timeout 5s).",
+			Text: phrase.Sprintf("%s did not answer at 192.168.1.11:7945 (timeout 5s).", r.Appliance),
 		},
 			control.Check{Appliance: r.Appliance, Name: "all", Result: control.CheckSkip, Text: "it could not be asked."})
 	}

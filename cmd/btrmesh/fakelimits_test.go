@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -24,11 +25,11 @@ func (f *fake) edit(_ context.Context, r control.EditTask) (control.TaskChange, 
 	facts := []control.Fact{}
 	for i, f := range new(say.Style).Settings(set) {
 		if f.Text != was[i].Text {
-			facts = append(facts, control.Fact{Name: f.Name, Text: was[i].Text + " → " + f.Text})
+			facts = append(facts, control.Fact{Name: f.Name, Text: phrase.Sprintf("%s → %s", was[i].Text.String(), f.Text.String())})
 		}
 	}
 	if r.DryRun {
-		return control.TaskChange{Plan: &control.Plan{Would: "edit task " + t.Name, Facts: facts}}, nil
+		return control.TaskChange{Plan: &control.Plan{Would: phrase.Sprintf("edit task %s", t.Name), Facts: facts}}, nil
 	}
 	change := control.TaskChange{Task: &t, Changes: facts, Unchanged: len(facts) == 0}
 	if t.Progress != nil {
@@ -60,8 +61,7 @@ func (f *fake) lanes(_ context.Context, r control.SetLanes) (control.LineChange,
 		return control.LineChange{}, problem.Fail(problem.CodeBadLanes, "lanes", r.Lanes)
 	}
 	if r.DryRun {
-		return control.LineChange{Plan: &control.Plan{Would: "carry data to " + r.Appliance + " by " + r.Lanes +
-			", not auto"}}, nil
+		return control.LineChange{Plan: &control.Plan{Would: phrase.Sprintf("carry data to %s by %s, not auto", r.Appliance, r.Lanes)}}, nil
 	}
 	return control.LineChange{Appliance: r.Appliance, Lanes: r.Lanes, Unchanged: r.Lanes == "auto" &&
 		r.Appliance == "nas-b"}, errorRow(r.Appliance)
@@ -73,8 +73,7 @@ func (f *fake) limit(_ context.Context, r control.SetLimit) (control.LineChange,
 		change.LimitBytesPerSecond, change.Runs = &r.LimitBytesPerSecond, 2
 	}
 	if r.DryRun {
-		return control.LineChange{Plan: &control.Plan{Would: "limit all that goes to " + r.Appliance +
-			" to 5.0 MiB/s, not off"}}, nil
+		return control.LineChange{Plan: &control.Plan{Would: phrase.Sprintf("limit all that goes to %s to 5.0 MiB/s, not off", r.Appliance)}}, nil
 	}
 	return change, errorRow(r.Appliance)
 }

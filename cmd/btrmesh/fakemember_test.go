@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -77,7 +78,7 @@ func (f *fake) rename(_ context.Context, r control.RenameAppliance) (control.Ren
 		return control.Renamed{}, err
 	}
 	if r.DryRun {
-		return control.Renamed{Plan: &control.Plan{Would: "rename nas-a to " + r.Name}}, nil
+		return control.Renamed{Plan: &control.Plan{Would: phrase.Sprintf("rename nas-a to %s", r.Name)}}, nil
 	}
 	return control.Renamed{Old: "nas-a", Name: r.Name, Unchanged: r.Name == "nas-a"}, nil
 }
@@ -89,7 +90,7 @@ func (f *fake) changeAddress(_ context.Context, r control.ChangeAddress) (contro
 		}
 	}
 	if r.DryRun {
-		return control.AddressChange{Plan: &control.Plan{Would: "try " + r.Address + " for " + r.Appliance}}, nil
+		return control.AddressChange{Plan: &control.Plan{Would: phrase.Sprintf("try %s for %s", r.Address, r.Appliance)}}, nil
 	}
 	c := control.AddressChange{
 		Appliance: r.Appliance, Address: r.Address + ":7945", Removed: r.Remove,
@@ -129,7 +130,7 @@ func (f *fake) remove(_ context.Context, r control.RemoveAppliance) (control.Mem
 
 // removalPlan returns the dry-run result of removing an appliance.
 func removalPlan(r control.RemoveAppliance) *control.Plan {
-	p := &control.Plan{Would: "remove " + r.Appliance + " from the mesh"}
+	p := &control.Plan{Would: phrase.Sprintf("remove %s from the mesh", r.Appliance)}
 	switch r.Appliance {
 	case "nas-a":
 		p.Would = "leave the mesh"
@@ -154,7 +155,7 @@ func (f *fake) keep(_ context.Context, r control.KeepAppliance) (control.MemberC
 		return control.MemberChange{}, err
 	}
 	if r.DryRun {
-		return control.MemberChange{Plan: &control.Plan{Would: "keep " + r.Appliance + " here"}}, nil
+		return control.MemberChange{Plan: &control.Plan{Would: phrase.Sprintf("keep %s here", r.Appliance)}}, nil
 	}
 	switch r.Appliance {
 	case "nas-a":

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 )
 
@@ -21,7 +22,7 @@ func handleMove[Req any](s *control.Server, route control.Route[Req, control.Sha
 			Operation: control.Operation{Kind: kind, EndedAt: sampleTime},
 			Peer:      "nas-b",
 			Shares: []control.ShareChange{{
-				Share: "photos", Pool: "tank", Snapshot: "20261123T100000Z", TakenAt: sampleTime, Warnings: []string{"a client has it open"},
+				Share: "photos", Pool: "tank", Snapshot: "20261123T100000Z", TakenAt: sampleTime, Warnings: hint.Texts("a client has it open"),
 			}},
 		})
 	})

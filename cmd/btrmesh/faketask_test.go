@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -151,7 +152,7 @@ func (f *fake) enable(_ context.Context, r control.TaskRequest) (control.TaskCha
 		return control.TaskChange{}, err
 	}
 	if r.DryRun {
-		return control.TaskChange{Plan: &control.Plan{Would: "enable task " + t.Name}}, nil
+		return control.TaskChange{Plan: &control.Plan{Would: phrase.Sprintf("enable task %s", t.Name)}}, nil
 	}
 	return control.TaskChange{Task: &t, Unchanged: t.Enabled}, nil
 }
@@ -162,7 +163,7 @@ func (f *fake) disable(_ context.Context, r control.DisableTask) (control.TaskCh
 		return control.TaskChange{}, err
 	}
 	if r.DryRun {
-		return control.TaskChange{Plan: &control.Plan{Would: "disable task " + t.Name}}, nil
+		return control.TaskChange{Plan: &control.Plan{Would: phrase.Sprintf("disable task %s", t.Name)}}, nil
 	}
 	change := control.TaskChange{Task: &t, Cancelled: t.Progress != nil, Unchanged: !t.Enabled}
 	if t.Progress != nil {

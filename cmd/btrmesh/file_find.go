@@ -98,7 +98,7 @@ func (s *session) findEverywhere(req fileapi.SearchFiles) error {
 			return err
 		}
 	case !s.json:
-		gaps := each(found.last.Silent, func(one problem.Silence) string { return say.Silence(one, found.last.Time) })
+		gaps := each(found.last.Silent, func(one problem.Silence) string { return say.Silence(one, found.last.Time).String() })
 		if err := s.note(gaps...); err != nil {
 			return err
 		}
@@ -226,7 +226,7 @@ func (f *foundInShares) finish(s *session, advice string) error {
 			notes = append(notes, "The list for "+answer.Share+" is cut short; "+advice+".")
 		}
 		if answer.Problem != "" {
-			notes = append(notes, answer.Share+" was not fully searched: "+answer.Problem)
+			notes = append(notes, answer.Share+" was not fully searched: "+answer.Problem.String())
 			failed = append(failed, answer.Share)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -98,7 +99,7 @@ func restoreNotes(r fileapi.FileRestore) (lines []string) {
 	if r.SavedSnapshot != "" {
 		lines = append(lines, detail("undo", say.UndoRestore(r).String()))
 	}
-	return append(lines, each(r.Warnings, func(w string) string { return detail("warning", w) })...)
+	return append(lines, each(phrase.Strings(r.Warnings), func(w string) string { return detail("warning", w) })...)
 }
 
 // missingLines describes a restore of the missing entries of a directory.
@@ -171,7 +172,7 @@ func (p *restoreProgress) update(a control.Answer[fileapi.FileRestore]) error {
 	case p.started.IsZero():
 		p.started, p.printed = time.Now(), time.Now()
 		// Even with --quiet: a copy that was not searched may have a newer version.
-		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time) })
+		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time).String() })
 		_, err := io.WriteString(p.err.w, plain(gaps...))
 		return err
 	case p.err.terminal && !p.has(flagQuiet):

@@ -16,6 +16,7 @@ import (
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
@@ -157,7 +158,7 @@ func (s *session) openDisk(dir string) (*browse.Backup, error) {
 func (s *session) withVaultsIn(dir string, e *problem.Error) *problem.Error {
 	found, _ := ondisk.Inspect(s.ctx, dir) // e says why dir cannot be used
 	if vaults := found.Dirs(); len(vaults) > 0 {
-		e.Facts = each(vaults, func(vault string) string { return vault + " holds a vault, which --from reads with its recovery key" })
+		e.Facts = phrase.Each(each(vaults, func(vault string) string { return vault + " holds a vault, which --from reads with its recovery key" }))
 		e.Hints = nil
 		for _, vault := range vaults {
 			e = e.Hint(s.lineFrom(vault))

@@ -54,7 +54,7 @@ func runAcknowledge(s *session) error {
 		if len(done.Accepted) > 0 || len(done.Changes) > len(done.Shares) {
 			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Shares, ", ")+".")
 		}
-		lines = append(lines, done.Undecided...)
+		lines = append(lines, done.Undecided.Strings()...)
 		hasNext := false
 		for _, routine := range done.Routines {
 			lines = append(lines, "✓ "+say.Routine(routine), "  to undo it: "+routine.Undo.String())

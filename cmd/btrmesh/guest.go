@@ -131,7 +131,7 @@ func runGuestLimit(s *session) error {
 func runGuestEnd(s *session) error {
 	req := func(dry control.Dry) control.EndGuest { return control.EndGuest{Guest: s.arg(0), Dry: dry} }
 	confirm := func(c control.GuestChange) error {
-		return s.confirm("guest", c.Guest.Name, "This will "+c.Plan.Would+".")
+		return s.confirm("guest", c.Guest.Name, "This will "+c.Plan.Would.String()+".")
 	}
 	return askConfirmed(s, control.RouteGuestEnd, req, confirm, func(c control.GuestChange) []string {
 		return []string{"✓ Ended the access of guest " + c.Guest.Name + ". Its files stay in " + c.Guest.Directory + " until you delete them."}

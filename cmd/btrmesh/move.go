@@ -7,6 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -161,7 +163,7 @@ func confirmAndChangeShares[Req any](s *session, route control.Route[Req, contro
 	hasWork := slices.ContainsFunc(plan.Shares, func(c control.ShareChange) bool { return c.Error == nil && !c.Unchanged })
 	switch {
 	case hasWork:
-		if err := s.agree(s.ShareOperation(plan, true)); err != nil {
+		if err := s.agree(phrase.Strings(s.ShareOperation(plan, true))); err != nil {
 			return err
 		}
 	case plan.Error != nil:
@@ -185,7 +187,7 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 		case !last.EndedAt.IsZero():
 			return nil
 		case len(last.Warnings) > 0:
-			return errors.Join(bar.clear(), s.warnOnce(last.Warnings))
+			return errors.Join(bar.clear(), s.warnOnce(last.Warnings.Strings()))
 		case isWaiting && !s.err.terminal:
 			return bar.announce(last.Step)
 		case last.DoneBytes == 0:
@@ -205,10 +207,10 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 			Fact("repeat the command to complete it")
 	}
 	for i, c := range last.Shares {
-		last.Shares[i].Warnings = s.notOnScreen(c.Warnings)
+		last.Shares[i].Warnings = hint.Texts(s.notOnScreen(c.Warnings.Strings())...)
 	}
 	if lines := s.ShareOperation(last, s.dry.DryRun); !s.json && len(lines) > 0 {
-		if err := s.block(lines...); err != nil {
+		if err := s.block(phrase.Strings(lines)...); err != nil {
 			return err
 		}
 	}

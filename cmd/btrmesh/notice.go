@@ -43,6 +43,6 @@ func runNoticeList(s *session) error {
 func runNoticeDismiss(s *session) error {
 	req := control.DismissNotice{Code: s.arg(0), Subject: s.arg(1), Undo: s.has(flagUndo)}
 	return ask(s, control.RouteNoticeDismiss, req, func(notices []control.Notice) []string {
-		return each(notices, func(n control.Notice) string { return "✓ " + noticeState(n) + ": " + n.Text })
+		return each(notices, func(n control.Notice) string { return "✓ " + noticeState(n) + ": " + n.Text.String() })
 	})
 }

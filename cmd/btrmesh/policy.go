@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -207,13 +208,13 @@ func runPolicyShow(s *session) error {
 	return ask(s, control.RoutePolicy, control.PolicyRequest{Policy: s.arg(0)}, func(p control.Policy) []string {
 		settings := strings.Join(s.Pace(p.TaskSettings), ", ") + ", replace after " + input.SecondsText(p.ReplaceAfterSeconds)
 		facts := []control.Fact{
-			{Name: "keep", Text: say.Retention(p.TaskSettings, false)},
-			{Name: "settings", Text: settings},
+			{Name: "keep", Text: phrase.Of(say.Retention(p.TaskSettings, false))},
+			{Name: "settings", Text: phrase.Of(settings)},
 		}
 		for _, share := range p.Selected {
 			text := fmt.Sprintf("%s: %d of %d copies", share.Share, share.Copies, p.WantedCopies()) +
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
-			facts = append(facts, control.Fact{Name: "share", Text: text})
+			facts = append(facts, control.Fact{Name: "share", Text: phrase.Of(text)})
 		}
 		facts = slices.Concat(facts, s.Exceptions(p), say.Holders(p), say.Shortages(p.Selected), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})

@@ -158,7 +158,7 @@ func runPoolList(s *session) error {
 
 // poolNotes returns one line for each warning about a pool.
 func poolNotes(p control.Pool, indent string) []string {
-	return each(p.Warnings, func(w control.Condition) string { return indent + p.Appliance + ": " + w.Text })
+	return each(p.Warnings, func(w control.Condition) string { return indent + p.Appliance + ": " + w.Text.String() })
 }
 
 func runShareList(s *session) error {
@@ -340,7 +340,7 @@ func runPoolForget(s *session) error {
 		if p.Unchanged {
 			return nil
 		}
-		return s.confirm("pool", p.Pool, append([]string{"This will " + p.Plan.Would + "."}, factLines(p.Plan.Facts)...)...)
+		return s.confirm("pool", p.Pool, append([]string{"This will " + p.Plan.Would.String() + "."}, factLines(p.Plan.Facts)...)...)
 	}, func(p control.ForgottenPool) []string {
 		result := "✓ Forgot pool " + p.Pool + ", and archived " + quantity.Count(int64(len(p.Archived)), "task") + ". Their copies stay."
 		if p.Unchanged {

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -91,7 +92,7 @@ func (s *session) showSheets(vaults []control.VaultChange) error {
 		if v.Sheet == nil {
 			continue
 		}
-		if err := s.block(slices.Concat(indentedWarnings(v.Warnings), []string{""}, say.VaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
+		if err := s.block(slices.Concat(indentedWarnings(phrase.Strings(v.Warnings)), []string{""}, say.VaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
 			return err
 		}
 		if err := s.offerConfirmation(v.Vault.Name, hint.Status.Intro("To see when the disk can be unplugged").String()); err != nil {
@@ -103,7 +104,7 @@ func (s *session) showSheets(vaults []control.VaultChange) error {
 
 // confirmProtect shows the preview. If the change stops tasks or deletes snapshots, a plain yes is not enough.
 func (s *session) confirmProtect(p control.Protected) error {
-	preview := append([]string{"This will " + p.Plan.Would + ":"}, factLines(s.Protected(p))...)
+	preview := append([]string{"This will " + p.Plan.Would.String() + ":"}, factLines(s.Protected(p))...)
 	switch {
 	case len(p.Archived) == 0 && !p.History.Pruning().MayDelete():
 		return s.agree(preview)

@@ -3,6 +3,7 @@ package main
 import (
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -56,7 +57,7 @@ func (s *session) confirmPurge() error {
 	}
 	lines := purgeLines("This permanently removes from "+plan.Appliance+":", plan)
 	if plan.Error != nil {
-		lines = append(lines, plan.Error.Facts...)
+		lines = append(lines, phrase.Strings(plan.Error.Facts)...)
 	}
 	return s.confirm("appliance", plan.Appliance, lines...)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -80,7 +81,7 @@ func (s *session) showRecoveryPlan(req control.Recover) (control.Answer[control.
 	case s.json:
 		return a, s.raw(a.Raw)
 	default:
-		return a, s.block(s.Recovery(a.Value)...)
+		return a, s.block(phrase.Strings(s.Recovery(a.Value))...)
 	}
 }
 
@@ -136,14 +137,14 @@ func recoveryResult(plan control.RecoveryPlan, done control.Operation) []string 
 	if !done.ReplicationWaits {
 		result += " Replication resumes now."
 	}
-	return withWarnings(result, seq.Filter(warningsOf(done), func(warning string) bool { return !slices.Contains(plan.Warnings, warning) }))
+	return withWarnings(result, seq.Filter(warningsOf(done), func(warning string) bool { return !plan.Warnings.Has(hint.Text(warning)) }))
 }
 
 // warningsOf returns the warnings of an operation. Only a restore or recovery has a list of them.
 func warningsOf(done control.Operation) []string {
 	switch {
 	case done.WarningList != nil:
-		return done.WarningList
+		return done.WarningList.Strings()
 	case done.Warning != "":
 		return []string{done.Warning}
 	default:
@@ -188,9 +189,9 @@ func (s *session) recoveryTestLines(test control.RecoveryTest) (lines []string) 
 		if len(place.Failures) > 0 {
 			mark = "✗ "
 		}
-		lines = slices.Concat(lines, []string{mark + s.TestedPlace(place)}, s.RestorePlan(place.Restore),
-			each(place.Failures, func(text string) string { return "  failed: " + text }),
-			restoreWarningLines(place.Warnings))
+		lines = slices.Concat(lines, []string{mark + s.TestedPlace(place).String()}, s.RestorePlan(place.Restore),
+			each(phrase.Strings(place.Failures), func(text string) string { return "  failed: " + text }),
+			restoreWarningLines(place.Warnings.Strings()))
 	}
 	return append(lines, each(warningsOf(test.Operation), func(text string) string { return "Warning: " + text })...)
 }
@@ -211,7 +212,7 @@ func (s *session) unsearched(gaps []problem.Silence) error {
 		return e.Hint(hint.PoolList.Switch("--all"))
 	}
 	last := slices.MaxFunc(gaps, func(a, b problem.Silence) int { return a.RetryAt.Compare(b.RetryAt) })
-	return e.Hint(s.repeatedRecovery().Intro("once the lock has expired, after " + s.Moment(last.RetryAt.Add(time.Second))))
+	return e.Hint(s.repeatedRecovery().Intro(phrase.Sprintf("once the lock has expired, after %s", s.Moment(last.RetryAt.Add(time.Second)))))
 }
 
 // repeatedRecovery returns the present command without --from, which has done its work.

@@ -131,9 +131,9 @@ func (s *session) openVault(location string, scope *control.RecoveryScope) (goOn
 		return false, s.raw(a.Raw)
 	case s.dry.DryRun:
 		scope.Vault = &req
-		return true, s.block(append([]string{"Would " + found.Plan.Would + ", and recover from it (nothing changed):"}, facts...)...)
+		return true, s.block(append([]string{"Would " + found.Plan.Would.String() + ", and recover from it (nothing changed):"}, facts...)...)
 	case mayAsk && (found.PreviousOwner != "" || req.AsOf != ""):
-		if err := s.confirm("vault", found.Vault.Name, append([]string{"This will " + found.Plan.Would + "."}, facts...)...); err != nil {
+		if err := s.confirm("vault", found.Vault.Name, append([]string{"This will " + found.Plan.Would.String() + "."}, facts...)...); err != nil {
 			return false, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
 )
 
@@ -15,9 +16,9 @@ func TestRecoveryResult_Warnings(t *testing.T) {
 		full    = "the first run of docs-usb is full"
 		lost    = "docs loses its inode flags"
 	)
-	plan := control.RecoveryPlan{Warnings: []string{planned}, Shares: []control.RecoveredShare{{Share: "docs", Pool: "tank"}}}
+	plan := control.RecoveryPlan{Warnings: hint.Texts(planned), Shares: []control.RecoveredShare{{Share: "docs", Pool: "tank"}}}
 	all := []string{full, planned, lost}
-	done := control.Operation{Warning: strings.Join(all, "; "), WarningList: all}
+	done := control.Operation{Warning: strings.Join(all, "; "), WarningList: hint.Texts(all...)}
 	for name, c := range map[string]struct {
 		done control.Operation
 		want []string

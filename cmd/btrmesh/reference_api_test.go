@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/core/warncode"
 )
 
 // declarations returns those of a package of this module, which reflection cannot enumerate.
@@ -65,6 +66,12 @@ func errorRows(t *testing.T) string {
 	slices.SortFunc(all, func(a, b problem.Declaration) int { return strings.Compare(a.Code, b.Code) })
 	return strings.Join(each(all, func(d problem.Declaration) string {
 		return tableRow(codeSpan(d.Code), fmt.Sprint(d.Exit), fmt.Sprint(problem.Errorf(d.Code, "text").Status()), d.Meaning)
+	}), "")
+}
+
+func warningRows() string {
+	return strings.Join(each(warncode.Declarations(), func(d warncode.Declaration) string {
+		return tableRow(codeSpan(d.Code), strings.Join(d.Levels, ", "), d.Meaning)
 	}), "")
 }
 

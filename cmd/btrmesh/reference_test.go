@@ -17,7 +17,7 @@ const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent 
 //
 //test:full
 func TestReference_IsCurrent(t *testing.T) {
-	data := struct{ About, GlobalFlags, Arguments, Commands, Settings, Sample, Exits, Routes, Errors string }{
+	data := struct{ About, GlobalFlags, Arguments, Commands, Settings, Sample, Exits, Routes, Errors, Warnings string }{
 		About:       appDetails,
 		GlobalFlags: flagsMarkdown(describeFlags(globalFlags())),
 		Arguments:   argumentsMarkdown(),
@@ -27,6 +27,7 @@ func TestReference_IsCurrent(t *testing.T) {
 		Exits:       exitRows(t),
 		Routes:      routeRows(t),
 		Errors:      errorRows(t),
+		Warnings:    warningRows(),
 	}
 	for _, page := range template.Must(template.ParseGlob("testdata/reference/*.tmpl")).Templates() {
 		var want strings.Builder

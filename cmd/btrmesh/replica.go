@@ -138,7 +138,7 @@ func (s *session) protectPath(snapshot string) error {
 	}
 	a, err := call(s, control.RouteSnapshotPin, control.PinSnapshot{Share: s.arg(0), Snapshot: snapshot, ForPath: true, PinTerms: terms})
 	if err != nil {
-		return s.note("warning: retention may delete this snapshot while you read it: " + problem.AsError(err).Msg)
+		return s.note("warning: retention may delete this snapshot while you read it: " + problem.AsError(err).Msg.String())
 	}
 	return s.note("Snapshot " + snapshot + " is kept until at least " + s.Moment(a.Value.Pin.Until) + ".")
 }

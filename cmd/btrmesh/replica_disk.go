@@ -10,6 +10,7 @@ import (
 	"btrmesh/files/browse"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -85,7 +86,7 @@ func replicasOnDisk(backup *browse.Backup, _ control.Where) (list []control.Repl
 			Name: backup.Addresses(r.Replica, r.name, r.SourceName)[0], Address: r.addresses[0],
 			Task: newest.Task, Source: r.SourceName, Share: r.name.Present,
 			Pool: backup.Location, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), LastReceivedAt: newest.Received,
-			ShareUUID: newest.ShareUUID, EstimatedBytes: r.Usage(), State: control.StateOK, Reason: newest.Problem,
+			ShareUUID: newest.ShareUUID, EstimatedBytes: r.Usage(), State: control.StateOK, Reason: phrase.Of(newest.Problem),
 		}
 		if newest.Problem != "" {
 			shown.State = control.StateFailed
@@ -98,7 +99,7 @@ func replicasOnDisk(backup *browse.Backup, _ control.Where) (list []control.Repl
 func snapshotsOnDisk(_ context.Context, backup *browse.Backup, req control.ListSnapshots) (list []control.Snapshot, _ error) {
 	r, err := findNamed(namedReplicas(backup), req.Share)
 	for _, s := range slices.Backward(r.Snapshots) {
-		held := control.SnapshotCopy{Pool: backup.Location, Replica: r.addresses[0], Problem: s.Problem}
+		held := control.SnapshotCopy{Pool: backup.Location, Replica: r.addresses[0], Problem: phrase.Of(s.Problem)}
 		if backup.Kind == browse.OnDisk {
 			held.Path = path.Clean(r.DataPath(s))
 		}

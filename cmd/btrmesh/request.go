@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -33,7 +34,7 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 		p.Facts = s.Protected(protected)
 	}
 	if p != nil {
-		text = append(s.planLines(*p), s.RestorePlanWithGaps(restore)...)
+		text = append(s.planLines(*p), phrase.Strings(s.RestorePlanWithGaps(restore))...)
 	} else {
 		text = lines(a.Value)
 	}
@@ -102,7 +103,7 @@ func (s *session) planLines(p control.Plan) []string {
 	if p.Removal != nil {
 		facts = append(say.Removing(*p.Removal), facts...)
 	}
-	lines := append([]string{"Would " + p.Would + " (nothing changed)"}, factLines(facts)...)
+	lines := append([]string{"Would " + p.Would.String() + " (nothing changed)"}, factLines(facts)...)
 	lines = append(lines, each(p.Actions, func(a control.Action) string {
 		return fmt.Sprintf("  %-3s %-9s %s", marks[a.Do], a.Kind, a.Subject+say.Prefixed(", ", a.Note))
 	})...)
@@ -110,7 +111,7 @@ func (s *session) planLines(p control.Plan) []string {
 		lines[0] += ":"
 	}
 	if p.Refused != nil {
-		lines = append(lines, "  !!! "+p.Refused.Msg)
+		lines = append(lines, "  !!! "+p.Refused.Msg.String())
 	}
 	return lines
 }
@@ -146,7 +147,7 @@ func (s *session) list(h control.Head, raw []byte, t *table, none string, notes 
 	}
 	var beside []string
 	for _, one := range h.Silent {
-		beside = append(beside, say.Silence(one, h.Time))
+		beside = append(beside, say.Silence(one, h.Time).String())
 		if !one.Hint.IsZero() {
 			beside = append(beside, "  hint: "+one.Hint.String())
 		}

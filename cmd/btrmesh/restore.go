@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -87,7 +88,7 @@ func (s *session) restoreShare() error {
 		return s.block(withWarnings(s.testedLine(req.Share, done), warningsOf(done))...)
 	case s.dry.DryRun:
 		lines := append([]string{"Would restore " + req.As + " from snapshot " + done.Snapshot + " (nothing changed):"},
-			s.RestorePlanWithGaps(done.Restore)...)
+			phrase.Strings(s.RestorePlanWithGaps(done.Restore))...)
 		return s.block(append(lines, restoreWarningLines(warningsOf(done))...)...)
 	}
 	result := "✓ Restored " + req.As + say.Prefixed(" at ", done.Path) + " from snapshot " + done.Snapshot + ". Replication is not affected."

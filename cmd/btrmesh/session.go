@@ -21,7 +21,6 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/say"
 )
 
@@ -41,10 +40,9 @@ type session struct {
 	dry       control.Dry
 	say.Style
 
-	names  glossary.Glossary // zero with --json
-	now    time.Time         // time of the last response; ages are relative to it
-	backup *browse.Backup    // the place of --from, once it is open
-	warned []string          // see warnOnce
+	now    time.Time      // time of the last response; ages are relative to it
+	backup *browse.Backup // the place of --from, once it is open
+	warned []string       // see warnOnce
 }
 
 // newSession reads the global flags. The caller must call stop to release the signal handler.
@@ -117,14 +115,14 @@ func (s *session) raw(line []byte) error { return s.print(string(line) + "\n") }
 func (s *session) say(format string, args ...any) error { return s.block(fmt.Sprintf(format, args...)) }
 
 // block prints lines to stdout.
-func (s *session) block(lines ...string) error { return s.print(s.named(plain(lines...))) }
+func (s *session) block(lines ...string) error { return s.print(plain(lines...)) }
 
 // note prints lines to stderr unless --quiet is set.
 func (s *session) note(lines ...string) error {
 	if s.has(flagQuiet) {
 		return nil
 	}
-	_, err := io.WriteString(s.err.w, s.named(plain(lines...)))
+	_, err := io.WriteString(s.err.w, plain(lines...))
 	return err
 }
 
@@ -181,7 +179,7 @@ func (s *session) agree(lines []string) error {
 	if !s.interactive() {
 		return fail.NeedsYes(s.line.Command.Name)
 	}
-	if _, err := fmt.Fprintf(s.err.w, "%sContinue? [y/N] ", s.named(plain(lines...))); err != nil {
+	if _, err := fmt.Fprintf(s.err.w, "%sContinue? [y/N] ", plain(lines...)); err != nil {
 		return err
 	}
 	typed, err := s.typed()
@@ -200,7 +198,7 @@ func (s *session) confirm(noun, name string, lines ...string) error {
 	if !s.interactive() {
 		return fail.NeedsYes(s.line.Command.Name)
 	}
-	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name (%s) to confirm: ", s.named(plain(lines...)), noun, shell.Plain(name)); err != nil {
+	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name (%s) to confirm: ", plain(lines...), noun, shell.Plain(name)); err != nil {
 		return err
 	}
 	typed, err := s.typed()

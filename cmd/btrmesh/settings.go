@@ -16,6 +16,7 @@ import (
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/pools"
@@ -32,7 +33,7 @@ func readSettings(path string, required bool) (conf.Config, error) {
 	}
 	if invalid, ok := errors.AsType[*conf.InvalidError](err); ok {
 		e := problem.Usage("%s.", invalid.Problems[0])
-		e.Facts = invalid.Problems[1:]
+		e.Facts = phrase.Each(invalid.Problems[1:])
 		return c, e
 	}
 	return c, fail.Unreadable(problem.Usage("cannot read the configuration: %v.", err), err)

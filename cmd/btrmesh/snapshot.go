@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -97,16 +98,16 @@ func runSnapshotList(s *session) error {
 		add := func(copies []control.SnapshotCopy, keptBy string) {
 			where := s.placeCell(each(copies, func(c control.SnapshotCopy) string { return c.Appliance + ":" + c.Pool })...)
 			if s.readsBackup() { // only a daemon knows the retention
-				where, keptBy = textCell(copies[0].Pool), copies[0].Problem
+				where, keptBy = textCell(copies[0].Pool), copies[0].Problem.String()
 			}
 			rows = append(rows, row{false, []cell{textCell(snap.Name), s.at(snap.TakenAt), files, written, where, textCell(keptBy)}})
 		}
 		if !s.has(flagVerbose) {
-			add(snap.Copies, s.KeptAnywhere(snap.Copies))
+			add(snap.Copies, s.KeptAnywhere(snap.Copies).String())
 			continue
 		}
 		for held := range slices.Chunk(snap.Copies, 1) {
-			add(held, s.KeptBy(held[0]))
+			add(held, s.KeptBy(held[0]).String())
 		}
 	}
 	titles := []string{"SNAPSHOT", "TAKEN", "FILES", ">WRITTEN", "WHERE", "KEPT BY"}
@@ -135,7 +136,7 @@ func runSnapshotPin(s *session) error {
 	req := control.PinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), PinTerms: s.pinTerms(), WithCopies: s.has(flagWithCopies)}
 	return ask(s, control.RouteSnapshotPin, req, func(c control.SnapshotChange) []string {
 		first := fmt.Sprintf("✓ Snapshot %s of %s on %s is %s.", c.Snapshots[0], c.Share, c.Appliance, s.Pin(*c.Pin))
-		details := slices.Concat(each(c.PinnedIn, func(place string) string { return "Its copy in " + place + " is pinned too." }), c.Warnings)
+		details := slices.Concat(each(s.places(c.PinnedIn...), func(place string) string { return "Its copy in " + place + " is pinned too." }), phrase.Strings(c.Warnings))
 		if len(c.Hints) > 0 {
 			details = append(details, "A place keeps its copy only if you pin it there too:")
 		}
@@ -150,7 +151,7 @@ func runSnapshotUnpin(s *session) error {
 		if c.Unchanged {
 			first = fmt.Sprintf("Snapshot %s is not pinned on %s; nothing changed.", c.Snapshots[0], c.Appliance)
 		}
-		return withDetailLines(first, c.Warnings, c.Hints.Strings())
+		return withDetailLines(first, phrase.Strings(c.Warnings), c.Hints.Strings())
 	})
 }
 
@@ -166,7 +167,7 @@ func runSnapshotDelete(s *session) error {
 	}
 	lines := func(format string, c control.SnapshotChange) []string {
 		first := fmt.Sprintf(format, quantity.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)
-		return s.withLosses(c.History, withDetailLines(first, c.Snapshots, c.Warnings)...)
+		return s.withLosses(c.History, withDetailLines(first, c.Snapshots, phrase.Strings(c.Warnings))...)
 	}
 	return askConfirmed(s, control.RouteSnapshotDelete, req, func(c control.SnapshotChange) error {
 		if snapshot != "" {

@@ -68,7 +68,7 @@ func runSpace(s *session) error {
 	if err := s.showPlaces(a.Value); err != nil {
 		return err
 	}
-	if err := s.note(each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time) })...); err != nil {
+	if err := s.note(each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time).String() })...); err != nil {
 		return err
 	}
 	if s.arg(0) == "" || !slices.ContainsFunc(a.Value, hasLiveShare) {
@@ -156,7 +156,7 @@ func (s *session) noteUnmeasured(subject string, err error) error {
 	case problem.AsError(err).Code == problem.CodeReadOnlyUser:
 		return s.note(subject + " are shown only to root and group btrmesh-admin.")
 	}
-	return s.note(subject + " were not measured: " + problem.AsError(err).Msg)
+	return s.note(subject + " were not measured: " + problem.AsError(err).Msg.String())
 }
 
 // measure follows a measurement and returns its result. describe returns the progress of an item, and whether it is the result.

@@ -71,7 +71,6 @@ func runStatus(s *session) error {
 // status prints the overview once. With --check it prints only warnings, and the worst one sets the exit code.
 func (s *session) status() error {
 	a, err := call(s, control.RouteStatus, control.StatusRequest{Appliance: s.arg(0)})
-	s.learnNames(a.Value)
 	switch {
 	case err != nil:
 		return err
@@ -80,12 +79,12 @@ func (s *session) status() error {
 	case s.has(flagCheck):
 		err = s.block(warningLines(a.Value.Warnings, "")...)
 	case len(a.Value.Shares) > 0 && !s.has(flagVerbose):
-		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time) })
-		err = cmp.Or(s.print(s.named(s.shareSummary(a.Value))), s.note(gaps...))
+		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time).String() })
+		err = cmp.Or(s.print(s.shareSummary(a.Value)), s.note(gaps...))
 	case !s.has(flagVerbose):
-		err = s.print(s.named(s.summary(a.Value)))
+		err = s.print(s.summary(a.Value))
 	default:
-		err = s.print(s.named(s.overview(a.Value, a.Silent)))
+		err = s.print(s.overview(a.Value, a.Silent))
 	}
 	if code := a.Value.Exit(); err == nil && s.has(flagCheck) && code != problem.ExitOK {
 		return exitError(code)
@@ -134,7 +133,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 			state := strings.Join(append([]string{s.Outlook(t, s.now)}, s.Bounds(t.TaskSettings)...), ", ")
 			return row{false, []cell{
 				textCell(t.Name), textCell(t.Share), s.placeCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
-				durationCell(t.LagSeconds), coloured(s.named(state), t.State),
+				durationCell(t.LagSeconds), coloured(state, t.State),
 			}}
 		}), first)
 	section("RECEIVE  "+say.Tally(len(st.Receive), "replica", nil),
@@ -160,7 +159,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 				func(t control.MeshTask) row {
 					return row{false, []cell{
 						textCell(t.Appliance), textCell(t.Name), s.placeCell(say.Destination(t.Task)), s.scheduleCell(t.TaskSettings),
-						durationCell(t.LagSeconds), coloured(s.named(s.Task(t.Task)), t.State), s.asOf(t.AsOf),
+						durationCell(t.LagSeconds), coloured(s.Task(t.Task), t.State), s.asOf(t.AsOf),
 					}}
 				}), "")
 	}
@@ -191,7 +190,7 @@ func alertNotes(causes []control.Cause) (notes []control.Condition) {
 func (s *session) remoteProblems(st control.Status, silent []problem.Silence) (lines []string) {
 	for _, one := range silent {
 		if one.AsOf.IsZero() && one.Pool == "" {
-			lines = append(lines, "    "+say.Silence(one, s.now))
+			lines = append(lines, "    "+say.Silence(one, s.now).String())
 		}
 	}
 	for _, p := range st.Pools {
@@ -206,7 +205,7 @@ func (s *session) remoteProblems(st control.Status, silent []problem.Silence) (l
 func warningLines(list []control.Condition, prefix string) []string {
 	var lines []string
 	for _, w := range list {
-		lines = append(lines, prefix+w.Text)
+		lines = append(lines, prefix+w.Text.String())
 		for _, fix := range w.Hints {
 			lines = append(lines, prefix+"  hint: "+fix.String())
 		}
@@ -224,7 +223,7 @@ func (s *session) protectionTable(st control.Status) *table {
 			state := coloured(strings.ReplaceAll(p.State, "_", " "), colours[p.Level])
 			return row{false, []cell{
 				textCell(p.Share), textCell(p.Appliance), state, intCell(p.IntactCopies),
-				s.namedCell(say.Copies(p, s.now)),
+				textCell(say.Copies(p, s.now)),
 			}}
 		})
 }

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/say"
 )
 
@@ -84,7 +85,7 @@ func (s *session) reachLines(st control.Status) []string {
 	if len(reaches) == 0 {
 		return nil
 	}
-	return append([]string{""}, each(reaches, s.Reach)...)
+	return append([]string{""}, each(reaches, func(r say.Reach) string { return s.Reach(r).String() })...)
 }
 
 // omissionLines says which files each vault leaves out, after an empty line.
@@ -152,7 +153,7 @@ func firstStep(st control.Status) []string {
 
 // stepsOfLoneAppliance returns the ways to a first copy, the best one first.
 func stepsOfLoneAppliance(st control.Status) []string {
-	if i := slices.IndexFunc(st.Warnings, func(c control.Condition) bool { return c.Code == control.NoteNoPool }); i >= 0 {
+	if i := slices.IndexFunc(st.Warnings, func(c control.Condition) bool { return c.Code == warncode.PoolNone }); i >= 0 {
 		return st.Warnings[i].Hints.Strings()
 	}
 	steps := each(say.ProtectHints(st.Destinations).Strings(), func(fix string) string { return "protect all shares: " + fix })
@@ -177,7 +178,7 @@ func causeLines(st control.Status) []string {
 		if c.Expected {
 			label = "pending"
 		}
-		lines = append(lines, label+": "+c.Text)
+		lines = append(lines, label+": "+c.Text.String())
 		lines = append(lines, each(c.Hints.Strings(), func(fix string) string { return "  hint: " + fix })...)
 	}
 	return lines

@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -43,8 +44,8 @@ func runSync(s *session) error {
 	case !last.Done && !s.dry.DryRun:
 		return problem.Errorf(problem.CodeDaemonUnreachable, "the daemon stopped before everything was copied.")
 	case !s.json:
-		lines := append(s.Synced(last), restoreWarningLines(last.Warnings)...)
-		if err := s.block(withNext(lines, last.Next.Strings())...); err != nil {
+		lines := append(s.Synced(last), phrase.Each(restoreWarningLines(last.Warnings))...)
+		if err := s.block(withNext(phrase.Strings(lines), last.Next.Strings())...); err != nil {
 			return err
 		}
 	}
@@ -65,7 +66,7 @@ func showSync(bar *progressBar, p control.Sync, now time.Time) error {
 // measured yet.
 func syncAsRun(p control.Sync) control.Run {
 	title := fmt.Sprintf("%d of %d done", p.EndedTasks, p.Tasks)
-	r := control.Run{Record: control.Record{Task: title, AppliedBytes: p.DoneBytes}, Reason: p.Waiting}
+	r := control.Run{Record: control.Record{Task: title, AppliedBytes: p.DoneBytes}, Reason: phrase.Of(p.Waiting)}
 	if p.BytesPerSecond > 0 {
 		r.BytesPerSecond = &p.BytesPerSecond
 	}

@@ -230,7 +230,7 @@ func (s *session) activityLines(t control.Task) []string {
 	}
 	lines := []string{detail("state", s.Outlook(t, s.now))}
 	if t.Last != nil {
-		text := fmt.Sprintf("run %d %s", t.Last.Number, s.last(t.Last).text) + say.Prefixed(": ", t.Last.Reason) +
+		text := fmt.Sprintf("run %d %s", t.Last.Number, s.last(t.Last).text) + say.Prefixed(": ", t.Last.Reason.String()) +
 			say.Together(*t.Last)
 		lines = append(lines, detail("last", text))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -117,7 +118,7 @@ func (s *session) addedLines(c control.TaskChange) []string {
 		lines = append(lines, fmt.Sprintf("  On %s its replica is called %s because the default name is taken.", t.Target, t.Replica))
 	}
 	lines = append(lines, factLines(say.IgnoredFiles(c.Ignored, s.Units.Size))...)
-	lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
+	lines = append(lines, each(phrase.Strings(c.Warnings), func(w string) string { return "  warning: " + w })...)
 	return append(lines, "  "+hint.TaskRun.For(t.Name).Switch("--wait").Intro("follow it").String())
 }
 
@@ -148,7 +149,7 @@ func (s *session) editedLines(c control.TaskChange) []string {
 	if c.Unchanged {
 		return []string{c.Task.Name + " already has these settings; nothing changed."}
 	}
-	parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text })
+	parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text.String() })
 	lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
 	if say.ConcernsHistory(c.History) {
 		lines = append(lines, factLines(s.EditedHistory(c.History))...)

@@ -48,7 +48,7 @@ func (s *session) confirmTidying(t control.Tidied, noun, name string) error {
 	if t.Plan == nil { // it would change nothing
 		return nil
 	}
-	return s.confirm(noun, name, append([]string{"This will permanently " + t.Plan.Would + ":"}, factLines(t.Plan.Facts)...)...)
+	return s.confirm(noun, name, append([]string{"This will permanently " + t.Plan.Would.String() + ":"}, factLines(t.Plan.Facts)...)...)
 }
 
 func (s *session) tidyingLines(t control.Tidied, success string) []string {

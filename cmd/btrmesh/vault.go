@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
@@ -186,7 +187,7 @@ func (s *session) addedVaultLines(c control.VaultChange) []string {
 	case c.Known:
 		headline = "✓ Updated vault " + v.Name + "."
 	}
-	lines := slices.Concat([]string{headline}, indentedWarnings(c.Warnings))
+	lines := slices.Concat([]string{headline}, indentedWarnings(phrase.Strings(c.Warnings)))
 	if c.Sheet != nil {
 		lines = slices.Concat(lines, []string{""}, say.VaultSheet(*c.Sheet, s.text(flagKeyFile)), []string{""})
 	}
@@ -261,7 +262,7 @@ func runVaultList(s *session) error {
 			notes = append(notes, "Total bandwidth to vault "+v.Name+" is limited to "+s.PlaceLimit(v.Limit())+".")
 		}
 		for _, w := range v.Warnings {
-			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints.Strings(), func(fix string) string { return "  hint: " + fix }))
+			notes = slices.Concat(notes, []string{w.Text.String()}, each(w.Hints.Strings(), func(fix string) string { return "  hint: " + fix }))
 		}
 		shares := intCell(int64(len(v.Shares)))
 		shares.text = strconv.Itoa(len(v.Shares) - len(v.Parts))
@@ -314,7 +315,7 @@ func runVaultPrune(s *session) error {
 
 func runVaultUnlock(s *session) error {
 	return ask(s, control.RouteVaultUnlock, control.UnlockVault{Vault: s.arg(0), Dry: s.dry}, func(c control.VaultChange) []string {
-		return append([]string{"✓ " + say.VaultUnlock(c) + "."}, indentedWarnings(c.Warnings)...)
+		return append([]string{"✓ " + say.VaultUnlock(c) + "."}, indentedWarnings(phrase.Strings(c.Warnings))...)
 	})
 }
 
@@ -323,8 +324,8 @@ func runVaultRemove(s *session) error {
 		return control.RemoveVault{Vault: s.arg(0), Dry: dry}
 	}
 	confirm := func(c control.VaultChange) error {
-		warnings := each(c.Warnings, func(w string) string { return "Warning: " + w + "." })
-		lines := slices.Concat([]string{"This will " + c.Plan.Would + "."}, factLines(c.Plan.Facts), warnings)
+		warnings := each(phrase.Strings(c.Warnings), func(w string) string { return "Warning: " + w + "." })
+		lines := slices.Concat([]string{"This will " + c.Plan.Would.String() + "."}, factLines(c.Plan.Facts), warnings)
 		return s.confirm("vault", c.Vault.Name, lines...)
 	}
 	return askConfirmed(s, control.RouteVaultRemove, req, confirm, func(c control.VaultChange) []string {

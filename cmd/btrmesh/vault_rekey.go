@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 )
@@ -24,7 +25,7 @@ func runVaultRekey(s *session) error {
 			headline = "✓ Replaced the key of vault " + c.Vault.Name + "."
 		}
 		sheet := say.VaultSheet(*c.Sheet, s.text(flagKeyFile))
-		return slices.Concat([]string{headline}, indentedWarnings(c.Warnings), []string{""}, sheet, []string{""})
+		return slices.Concat([]string{headline}, indentedWarnings(phrase.Strings(c.Warnings)), []string{""}, sheet, []string{""})
 	})
 	if err != nil || s.dry.DryRun || s.json || key != "" {
 		return err

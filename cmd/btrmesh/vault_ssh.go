@@ -65,10 +65,10 @@ var mentionOfFlag = regexp.MustCompile(` --[a-z]`)
 
 // promptLines returns an error without its advice about flags, which the prompt replaces.
 func promptLines(e *problem.Error) []string {
-	lines := []string{e.Msg}
+	lines := []string{e.Msg.String()}
 	for _, fact := range e.Facts {
-		if !mentionOfFlag.MatchString(fact) {
-			lines = append(lines, "  "+fact)
+		if !mentionOfFlag.MatchString(fact.String()) {
+			lines = append(lines, "  "+fact.String())
 		}
 	}
 	return lines

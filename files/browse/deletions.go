@@ -21,7 +21,7 @@ func (h *history) readSince(req fileapi.RestoreFile) (time.Time, error) {
 	case req.Since == "":
 		return time.Time{}, nil
 	case req.At != "" || req.Overwrite:
-		return time.Time{}, problem.Usage("--since selects among the missing files of a folder, so it excludes --at and --overwrite.")
+		return time.Time{}, problem.BadFlags("--since selects among the missing files of a folder, so it excludes --at and --overwrite.")
 	case isLatest(req.Since) || snapshotName.MatchString(req.Since):
 		s, err := h.choose(req.Since)
 		if err != nil {

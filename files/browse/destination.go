@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -150,7 +151,8 @@ func (d destination) explain(err error) error {
 		return fail.NoSpaceToRestore(d.name, path.Dir(d.name))
 	case errors.Is(err, filetree.ErrUnsaved):
 		return problem.Errorf(problem.CodeShareInUse, "cannot overwrite %s: %s.", d.name, shell.EscapePath(err.Error())).
-			Fact("stop the programs that write there and repeat the command, or restore to a new place with --to")
+			Fact("stop the programs that write there and repeat the command, or restore to a new place%s",
+				phrase.ForTerminal(" with --to"))
 	}
 	return fail.BadDestination(d.name, shell.EscapePath(err.Error()))
 }

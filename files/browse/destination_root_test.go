@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -43,7 +44,7 @@ func TestRestore_WritesToExFAT(t *testing.T) {
 				"the owner of 7 files", "the mode of ", "2 extended attributes", "1 hard link (copied instead)",
 				"2 names (stored as d/a_b~6783a3, d/name~c308ce.txt)", "3 special files", "left out: d/fifo, d/symlink, d/z)",
 			} {
-				if !strings.Contains(result.Warnings[0], want) {
+				if !strings.Contains(result.Warnings[0].String(), want) {
 					t.Errorf("the warning lacks %q: %s", want, result.Warnings[0])
 				}
 			}
@@ -84,7 +85,7 @@ func TestRestore_RefillsExFAT(t *testing.T) {
 	}{{"true", 0}, {"true", 0}, {"rm d/name~* d/x_y~*/file", 2}, {"rm -r d/*", 5}, {"true", 0}} {
 		f.shell(usb, step.script)
 		result, err := f.restoreOver(t.Context(), &link{}, req)
-		if err != nil || result.MissingPaths != step.missing || !strings.Contains(strings.Join(result.Warnings, " "), "left out: d/link") {
+		if err != nil || result.MissingPaths != step.missing || !strings.Contains(strings.Join(phrase.Strings(result.Warnings), " "), "left out: d/link") {
 			t.Fatalf("after %q: the result is %+v, %v", step.script, result, err)
 		}
 		if got := f.shell(usb, check); got != "plain colon upper lower inner 5" {

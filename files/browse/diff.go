@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -74,7 +75,7 @@ func (h *history) changedParts(ctx context.Context, r filetree.Range, from, to *
 }
 
 func (h *history) noteSeparate(ctx context.Context, part string) {
-	h.noteOmission(ctx, "compare the nested subvolume "+shell.EscapePath(path.Join(h.share.Name, part))+" separately")
+	h.noteOmission(ctx, phrase.Sprintf("compare the nested subvolume %s separately", shell.EscapePath(path.Join(h.share.Name, part))))
 }
 
 // partFinder returns a function that names the nested subvolume of s at or above a path, or returns "".

@@ -15,6 +15,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -46,12 +47,12 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	}
 	if err != nil {
 		reason := fmt.Sprintf("some replicas were not searched: %v", err)
-		problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: phrase.Of(reason)})
 	}
 	claims, err := readClaims(pool, replicas)
 	if err != nil {
 		reason := fmt.Sprintf("a renamed share may appear under its former name: %v", err)
-		problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: phrase.Of(reason)})
 	}
 	return &Disk{Pool: pool, Replicas: replicas, claims: claims, target: target}, nil
 }

@@ -3,17 +3,16 @@ package browse
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 )
 
@@ -41,14 +40,14 @@ func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start 
 		if mayBeOutdated { // a download has no way to deliver both the data and an error
 			return struct{}{}, t.refuseUncertain()
 		}
-		t.warnings = append(t.warnings, t.earlier.failures...)
+		t.warnings = append(t.warnings, phrase.Each(t.earlier.failures)...)
 		if h.isIncomplete() {
 			t.warnings = append(t.warnings, "not every place could be searched for files that were deleted earlier")
 		}
 		h.noteGaps(ctx)
 		a := fileapi.Attachment{Name: shell.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
-		for _, warning := range append(t.knownWarnings(), t.journalWarnings(ctx)...) {
-			a.WarningLines += shell.Plain(warning) + "\n"
+		for _, warning := range append(t.knownWarnings(), phrase.Each(t.journalWarnings(ctx))...) {
+			a.WarningLines += shell.Plain(warning.String()) + "\n"
 		}
 		if t.root.Entry.IsRegular() {
 			return struct{}{}, t.copyContent(ctx, start(a))
@@ -72,11 +71,11 @@ func (s selection) copyContent(ctx context.Context, w io.Writer) error {
 const warningsSuffix = ".WARNINGS.txt"
 
 // knownWarnings returns the shortfalls of t that are known before it is read.
-func (t tree) knownWarnings() []string {
-	warnings := slices.Concat(t.warnings, t.history.library.excusedWarnings())
+func (t tree) knownWarnings() []phrase.Text {
+	warnings := slices.Concat(t.warnings, phrase.Each(t.history.library.excusedWarnings()))
 	for _, p := range t.parts {
 		if p.State != nesting.Found && !p.Tentative {
-			warnings = append(warnings, leftEmpty(p.Path))
+			warnings = append(warnings, phrase.Of(leftEmpty(p.Path)))
 		}
 	}
 	return warnings
@@ -113,7 +112,7 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 		case p.HasExactPath():
 			empty[p.Path] = true
 		default:
-			warnings = append(warnings, leftEmpty(p.Path))
+			warnings = append(warnings, phrase.Of(leftEmpty(p.Path)))
 		}
 	}
 	top := t.root.Entry
@@ -122,11 +121,11 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 		if err := archive.Entry(filetree.Entry{Path: name, Metadata: placeholder}); err != nil {
 			return err
 		}
-		warnings = append(warnings, leftEmpty(name))
+		warnings = append(warnings, phrase.Of(leftEmpty(name)))
 	}
 	if len(warnings) > 0 {
-		text := fmt.Sprintf("Warnings about %s from snapshot %s:\n- %s\n", t.history.subject(), t.root.snapshot.name, strings.Join(warnings, "\n- "))
-		if err := archive.AddNote(warningsSuffix, text, t.history.browser.Now); err != nil {
+		text := phrase.Sprintf("Warnings about %s from snapshot %s:\n- %s\n", t.history.subject(), phrase.Snapshot(t.root.snapshot.name), phrase.Join(warnings, "\n- "))
+		if err := archive.AddNote(warningsSuffix, text.String(), t.history.browser.Now); err != nil {
 			return err
 		}
 	}

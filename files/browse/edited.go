@@ -5,19 +5,22 @@ import (
 	"path"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 )
 
 // provesAbsence reports whether the share lacked a path at the time of s, given that s lacks it and seenIn has it. If that is
 // unknown, it notes the gap.
 func (h *history) provesAbsence(ctx context.Context, s, seenIn *snapshot, name string) bool {
-	var gap string
+	var gap phrase.Text
 	switch {
 	case !s.record.MayOmitFilesOf(seenIn.record):
 		return true
 	case s.record.Provenance.Edited:
-		gap = "restic has changed snapshot " + s.name + ", so the paths that it lacks are not compared"
+		gap = phrase.Sprintf("restic has changed snapshot %s, so the paths that it lacks are not compared",
+			phrase.Snapshot(s.name))
 	case h.isIgnoredIn(ctx, s, name):
-		gap = "snapshot " + s.name + " leaves out " + s.record.Provenance.Ignored.String() + ", so those files are not compared"
+		gap = phrase.Sprintf("snapshot %s leaves out %s, so those files are not compared",
+			phrase.Snapshot(s.name), s.record.Provenance.Ignored.String())
 	default:
 		return true
 	}

@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 )
 
@@ -139,10 +140,10 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 		canSkip := damagedHere && s.root.Entry.IsDir() && filter.InFile()
 		switch {
 		case !canSkip:
-			return fetched{interrupted: !damagedHere}, fail.NoReadableCopy(s.history.subject(), failuresHere)
+			return fetched{interrupted: !damagedHere}, fail.NoReadableCopy(s.history.subject(), phrase.Each(failuresHere))
 		case discard == nil:
-			return fetched{}, fail.NoReadableCopy(s.history.subject(), failuresHere).
-				Fact("--skip-damaged restores the readable files and lists the rest")
+			return fetched{}, fail.NoReadableCopy(s.history.subject(), phrase.Each(failuresHere)).
+				Fact("%s restores the readable files and lists the rest", phrase.Option("--skip-damaged", "skipping damaged files"))
 		}
 		if err := discard(); err != nil {
 			return fetched{}, err

@@ -18,6 +18,7 @@ import (
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -104,9 +105,13 @@ func (h *holder) has(s *snapshot) bool {
 	return ok && h.Err == nil
 }
 
-func (h *holder) skip(name, reason string) { h.skipped = append(h.skipped, skipReason(name, reason)) }
+func (h *holder) skip(name, reason string) {
+	h.skipped = append(h.skipped, skipReason(name, reason).String())
+}
 
-func skipReason(name, reason string) string { return fmt.Sprintf("snapshot %s: %.300s", name, reason) }
+func skipReason(name, reason string) phrase.Text {
+	return phrase.Sprintf("snapshot %s: %.300s", phrase.Snapshot(name), reason)
+}
 
 // gap describes the part of h that was not searched, or returns "".
 func (h *holder) gap() string {
@@ -185,10 +190,10 @@ func withHistory[T any](ctx context.Context, b *Browser, given, cwd string, use 
 	return none, h.explain(err)
 }
 
-func (h *history) gaps() []string {
-	var gaps []string
+func (h *history) gaps() []phrase.Text {
+	var gaps []phrase.Text
 	for _, one := range h.silences() {
-		gaps = append(gaps, one.Appliance+": "+one.Reason)
+		gaps = append(gaps, phrase.Sprintf("%s: %s", one.Appliance, one.Reason))
 	}
 	return gaps
 }
@@ -230,7 +235,7 @@ func (h *history) choose(text string) (*snapshot, error) {
 			return s, nil
 		}
 		return nil, problem.Errorf(problem.CodePartMissing, "no copy was found of the nested subvolume %s in snapshot %s.",
-			shell.EscapePath(part.Path), text)
+			shell.EscapePath(part.Path), phrase.Snapshot(text))
 	}
 	if s := h.named(text); s != nil {
 		return s, nil

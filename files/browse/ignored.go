@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -52,7 +53,7 @@ func (h *history) explainAbsence(e *problem.Error, lacking []*snapshot, elsewher
 	}
 	e = e.Fact("%s", reason)
 	if len(elsewhere) > 0 {
-		e = e.Fact("%s has it in snapshot %s", elsewhere[0].holder, elsewhere[0].snapshot.name)
+		e = e.Fact("%s has it in snapshot %s", elsewhere[0].holder, phrase.Snapshot(elsewhere[0].snapshot.name))
 	}
 	e.Hints = nil
 	return e.Hint(hint.FileVersions.For(h.subject()).Intro("to list the places that have it"))

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -27,7 +28,7 @@ func (f *fixture) refill(at string) (warnings string) {
 	if planned, done := results[0].Missing, results[1].Missing; len(planned) != len(done) {
 		f.t.Errorf("planned %q, restored %q", planned, done)
 	}
-	return strings.Join(results[1].Warnings, "\n")
+	return strings.Join(phrase.Strings(results[1].Warnings), "\n")
 }
 
 func TestRestore_MissingPassesOverRejectedStates(t *testing.T) {

@@ -78,7 +78,7 @@ func (l *listing) read(ctx context.Context) {
 	for _, s := range list {
 		record, err := s.record()
 		if err != nil {
-			l.skipped = append(l.skipped, skipReason(s.Name, err.Error()))
+			l.skipped = append(l.skipped, skipReason(s.Name, err.Error()).String())
 			continue
 		}
 		l.snapshots = append(l.snapshots, record)

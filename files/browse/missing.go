@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -117,7 +118,7 @@ func (f *refilling) filter(h *history, snapshots []*snapshot, rejected bool) []*
 
 func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error {
 	if p.State == nesting.Missing && !p.Tentative && slices.Contains(f.parts, p) {
-		f.warn("no copy was found of the nested subvolume " + shell.EscapePath(p.Path))
+		f.warn(phrase.Sprintf("no copy was found of the nested subvolume %s", shell.EscapePath(p.Path)))
 	}
 	own := f.filter(p.history, p.history.currentSince(f.status.SinceAt, p.own), rejected)
 	if len(own) == 0 {
@@ -192,7 +193,7 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 	defer dest.Close()
 	switch {
 	case dest.Exists && seen.Entry.IsDir() && !dest.IsDir:
-		f.warn(shell.EscapePath(rel) + " is no longer a directory, so its former contents were not restored")
+		f.warn(phrase.Sprintf("%s is no longer a directory, so its former contents were not restored", shell.EscapePath(rel)))
 		return nil
 	case dest.Exists, f.passed[name] != nil, f.skipsAsMoved(name):
 		return nil
@@ -245,7 +246,7 @@ func (f *refilling) refill(ctx context.Context, h *history, name string, seen si
 	case isAboutOneEntry(err):
 		f.passed[name] = seen.snapshot
 		failure := problem.AsError(err)
-		f.failures = append(f.failures, failure.Msg)
+		f.failures = append(f.failures, failure.Msg.String())
 		if failure.Code == problem.CodeFileExists && len(f.hints) < maxNamedPaths {
 			f.hints = append(f.hints, failure.Hints...)
 		}
@@ -353,7 +354,7 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 
 func (f *refilling) warnLeftOut(paths filetree.Paths, noun, reason string) {
 	if paths.Count > 0 {
-		f.warn("left out " + quantity.Count(paths.Count, noun) + " " + reason + ": " + examples(paths))
+		f.warn(phrase.Sprintf("left out %s %s: %s", quantity.Count(paths.Count, noun), reason, examples(paths)))
 	}
 }
 
@@ -375,7 +376,7 @@ func (f *refilling) finish() error {
 		e = e.Fact("%s", failure)
 	}
 	if f.hasDamage {
-		e = e.Fact("--skip-damaged restores the readable files of a damaged folder")
+		e = e.Fact("%s restores the readable files of a damaged folder", phrase.Option("--skip-damaged", "skipping damaged files"))
 	}
 	for _, fix := range f.hints {
 		e = e.Hint(fix)

@@ -15,6 +15,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -113,9 +114,9 @@ func (h *history) hasSubvolumeAt(name string) bool {
 }
 
 // becameDirectory is the warning for a deleted subvolume whose files were restored in its place.
-func (h *history) becameDirectory(p *part) string {
-	return "the nested subvolume " + shell.EscapePath(p.Path) + " came back as a plain directory, which is copied with its share. " +
-		hint.TaskArchive.For(path.Join(h.share.Path, p.Path)).Intro("To end its own tasks, run").String()
+func (h *history) becameDirectory(p *part) phrase.Text {
+	return phrase.Sprintf("the nested subvolume %s came back as a plain directory, which is copied with its share%s",
+		shell.EscapePath(p.Path), hint.TaskArchive.For(path.Join(h.share.Path, p.Path)).After(". To end its own tasks, run: "))
 }
 
 // leftEmpty is the warning for a nested subvolume that becomes an empty directory.
@@ -124,21 +125,21 @@ func leftEmpty(name string) string {
 }
 
 // warnings says how the snapshot of a part that was found differs from the expected one.
-func (p *part) warnings() []string {
-	var list []string
+func (p *part) warnings() []phrase.Text {
+	var list []phrase.Text
 	if p.isEarlier {
 		return nil
 	}
 	if !p.Exact {
-		list = append(list, shell.EscapePath(p.Path)+" is from snapshot "+p.Snapshot.Name)
+		list = append(list, phrase.Sprintf("%s is from snapshot %s", shell.EscapePath(p.Path), phrase.Snapshot(p.Snapshot.Name)))
 	}
 	if p.Passed != "" {
-		list = append(list, shell.EscapePath(p.Path)+": "+passedOver(p.Passed))
+		list = append(list, phrase.Sprintf("%s: %s", shell.EscapePath(p.Path), passedOver(p.Passed)))
 	}
 	return list
 }
 
-func (h *history) noteOmission(ctx context.Context, reason string) {
+func (h *history) noteOmission(ctx context.Context, reason phrase.Text) {
 	problem.NoteSilence(ctx, problem.Silence{Appliance: h.holders[0].Appliance, Pool: h.holders[0].Pool, Reason: reason})
 }
 
@@ -149,7 +150,7 @@ func (h *history) withParts(ctx context.Context, found []sighting, parts []*part
 		isFound := func(other *part) bool { return other.Path == p.Path && other.State == nesting.Found }
 		isOrdinary := func(s sighting) bool { return s.Entry.Path == p.Path }
 		if p.State == nesting.Missing && !slices.ContainsFunc(parts, isFound) && !slices.ContainsFunc(found, isOrdinary) {
-			h.noteOmission(ctx, p.omission())
+			h.noteOmission(ctx, phrase.Of(p.omission()))
 		}
 	}
 	ages := map[*snapshot]int{}

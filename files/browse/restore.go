@@ -13,6 +13,7 @@ import (
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -41,14 +42,14 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 		return err
 	}
 	if req.SkipMoved && req.Overwrite {
-		return problem.Usage("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
+		return problem.BadFlags("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
 	}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
 		return h.suggestNamesake(ctx, err, req.At, func(subject string) hint.Hint { return h.restoreCommandFor(subject, req) })
 	}
 	if req.Since != "" && !t.root.Entry.IsDir() {
-		return problem.Usage("--since needs a folder, and %s is a file.", h.subject())
+		return problem.BadFlags("--since needs a folder, and %s is a file.", h.subject())
 	}
 	dest, err := b.destinationFor(h, t.root.Entry, req)
 	if err != nil {
@@ -97,13 +98,13 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly, SinceAt: since, EarlierPaths: t.earlier.count,
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
-	r.warn(FutureWarning(req.At, b.Now))
-	r.warn(journals.warning)
+	r.warn(phrase.Of(FutureWarning(req.At, b.Now)))
+	r.warn(phrase.Of(journals.warning))
 	if err := h.share.alarmsErr; err != nil {
-		r.warn("the mass-change alarms are unknown: " + err.Error())
+		r.warn(phrase.Sprintf("the mass-change alarms are unknown: %s", err))
 	}
 	if before := h.share.BeforeMassChange; before != "" && (req.At == "" || h.follows(t.root.snapshot, before)) {
-		r.warn("many files of this share were deleted or rewritten; for the version from before that, use --at " + before)
+		r.warn("many files of this share were deleted or rewritten; for the version from before that, " + useSnapshot("use", before))
 	}
 	if err := r.report(filetree.Totals{}); err != nil {
 		return err
@@ -118,8 +119,8 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	}
 	r.saveResult(ctx)
 	r.reportLeft()
-	r.warn(describeLosses(r.lost))
-	r.status.Warnings = append(r.status.Warnings, h.library.excusedWarnings()...)
+	r.warn(phrase.Of(describeLosses(r.lost)))
+	r.status.Warnings = append(r.status.Warnings, phrase.Each(h.library.excusedWarnings())...)
 	if err != nil {
 		return r.withUndo(dest.explain(err))
 	}
@@ -159,7 +160,7 @@ func (r *restoring) shortfall(tense string) error {
 			Fact("repeat the command once every place is available again")
 	case r.history.isIncomplete():
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
-			r.dest.name, tense, r.root.snapshot.name).
+			r.dest.name, tense, phrase.Snapshot(r.root.snapshot.name)).
 			Hint(hint.FileVersions.For(r.history.subject()).Remark("once every place is available again"))
 	default:
 		return nil
@@ -201,7 +202,7 @@ type restoring struct {
 	reported time.Time
 }
 
-func (r *restoring) warn(warning string) {
+func (r *restoring) warn(warning phrase.Text) {
 	if warning != "" && !slices.Contains(r.status.Warnings, warning) {
 		r.status.Warnings = append(r.status.Warnings, warning)
 	}
@@ -284,7 +285,7 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 	}
 	result, err := content.fetch(ctx, w, progress, discard)
 	if kept.Err != nil {
-		r.warn("an interruption would have lost the fetched data: " + shell.EscapePath(kept.Err.Error()))
+		r.warn(phrase.Sprintf("an interruption would have lost the fetched data: %s", shell.EscapePath(kept.Err.Error())))
 	}
 	if err != nil {
 		r.interrupted = r.interrupted || result.interrupted
@@ -303,18 +304,18 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 		r.stubs[at] = true
 		isPart := slices.ContainsFunc(r.parts, func(p *part) bool { return p.Path == at })
 		if !isPart && !content.root.snapshot.record.Provenance.ListsParts {
-			r.warn(leftEmpty(at))
+			r.warn(phrase.Of(leftEmpty(at)))
 		}
 	}
 	for _, failure := range result.failures {
-		r.warn(failure)
+		r.warn(phrase.Of(failure))
 	}
 	for _, source := range content.sources {
 		if slices.Contains(result.holders, source.holder) && source.holder.isInDoubt(source.snapshot) {
-			r.warn("verification found damage in the copy on " + source.holder.String() + " and did not name all of it")
+			r.warn(phrase.Sprintf("verification found damage in the copy on %s and did not name all of it", source.holder.String()))
 		}
 	}
-	r.warn(content.history.share.LostFlags)
+	r.warn(phrase.Of(content.history.share.LostFlags))
 	if err := r.report(w.Totals); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 )
 
@@ -87,15 +88,16 @@ func (r *restoring) warnOfGap(ctx context.Context, p *part) {
 	name := shell.EscapePath(p.Path)
 	switch p.Gap() {
 	case nesting.PartPaused:
-		text := "the nested subvolume " + name + " is not restored, because its tasks were disabled at that time"
+		text := phrase.Sprintf("the nested subvolume %s is not restored, because its tasks were disabled at that time", name)
 		if nearest, found := nesting.Nearest(r.history.library, r.root.snapshot.record, p.Record); found {
-			text += "; for its nearest copy, restore it by its own name with --at " + nearest.Name
+			text += "; for its nearest copy, restore it by its own name " + useSnapshot("with", nearest.Name)
 		}
 		r.warn(text)
 	case nesting.PartExcluded:
-		r.warn("the nested subvolume " + name + " is not restored, because it was excluded from the copies")
+		r.warn(phrase.Sprintf("the nested subvolume %s is not restored, because it was excluded from the copies", name))
 	case nesting.PartOfTool:
-		r.warn("the subvolumes that another tool manages in " + path.Dir(name) + " are not restored, because they are not copied")
+		r.warn(phrase.Sprintf("the subvolumes that another tool manages in %s are not restored, because they are not copied",
+			path.Dir(name)))
 	case nesting.PartMissing, nesting.PartElsewhere, nesting.IgnoredFiles, nesting.NoGap:
 		r.warnOfMissing(ctx, p)
 	}
@@ -103,7 +105,7 @@ func (r *restoring) warnOfGap(ctx context.Context, p *part) {
 
 // warnOfMissing reports a part without a copy, and names the last earlier snapshot that has it as a folder.
 func (r *restoring) warnOfMissing(ctx context.Context, p *part) {
-	r.warn(leftEmpty(p.Path))
+	r.warn(phrase.Of(leftEmpty(p.Path)))
 	h := r.history
 	precedesPart := func(s *snapshot) bool {
 		_, isListed := s.record.Provenance.PartFor(p.Share)
@@ -111,7 +113,8 @@ func (r *restoring) warnOfMissing(ctx context.Context, p *part) {
 	}
 	i := slices.IndexFunc(h.snapshots, precedesPart)
 	if i >= 0 && len(h.stat(ctx, StatQuery{Path: p.Path}, copiesOf(h.snapshots[i]))) > 0 {
-		r.warn(shell.EscapePath(p.Path) + " was a folder before; to get its files, restore it with --at " + h.snapshots[i].name)
+		r.warn(phrase.Sprintf("%s was a folder before; to get its files, restore it %s",
+			shell.EscapePath(p.Path), useSnapshot("with", h.snapshots[i].name)))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -35,7 +36,7 @@ func (r *restoring) runResuming(ctx context.Context, write func(context.Context)
 	}
 	*r = before
 	r.stubs = map[string]bool{}
-	r.warn(errKeptData.Error() + ", so it was fetched again")
+	r.warn(phrase.Sprintf("%s, so it was fetched again", errKeptData))
 	return write(ctx)
 }
 
@@ -77,7 +78,7 @@ func (r *restoring) verifyReused(ctx context.Context, content selection, files [
 		case isVerified:
 		case len(failures) > 0:
 			r.interrupted = true
-			return fail.NoReadableCopy(content.history.subject(), failures)
+			return fail.NoReadableCopy(content.history.subject(), phrase.Each(failures))
 		default:
 			return errKeptData
 		}

@@ -13,6 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/test/support/btrfstest"
 )
 
@@ -60,7 +61,7 @@ func (l *scopeLab) replicate(keptBy ...*Local) {
 func (l *scopeLab) missingIn(req fileapi.RestoreFile) (lines []string) {
 	l.t.Helper()
 	l.must(l.Restore(l.t.Context(), req, func(status fileapi.FileRestore) error {
-		lines = slices.Concat([]string{fmt.Sprint(status.MissingPaths)}, status.Missing, status.Warnings)
+		lines = slices.Concat([]string{fmt.Sprint(status.MissingPaths)}, status.Missing, phrase.Strings(status.Warnings))
 		return nil
 	}))
 	return lines

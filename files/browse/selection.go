@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -32,7 +33,7 @@ type tree struct {
 	selection
 	parts    []*part
 	contents map[*part]selection // of the parts that were found
-	warnings []string
+	warnings []phrase.Text
 	earlier  earlier // see withEarlier
 }
 
@@ -49,7 +50,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if len(all) == 0 {
 		return tree{}, onlyUnfinished(h.subject(), chosen.snapshot)
 	}
-	var warnings []string
+	var warnings []phrase.Text
 	if at == "" {
 		all, warnings = h.withoutRejected(all)
 		h.needChoice(at, all[0].snapshot)
@@ -92,19 +93,19 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		}
 		t.contents[p] = content
 	}
-	t.warnings = append(t.warnings, t.filterWarnings()...)
+	t.warnings = append(t.warnings, phrase.Each(t.filterWarnings())...)
 	return t, nil
 }
 
 // withoutRejected removes the sightings in rejected states, unless the path is in no other. all must not be empty.
-func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []string) {
+func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []phrase.Text) {
 	newest := all[0]
 	rest = slices.DeleteFunc(slices.Clone(all), func(s sighting) bool { return h.isRejected(s.snapshot) })
 	switch {
 	case len(rest) == 0:
-		return all, []string{h.subject() + " is only in states that a rollback rejected"}
+		return all, []phrase.Text{phrase.Sprintf("%s is only in states that a rollback rejected", h.subject())}
 	case rest[0].Entry.Metadata != newest.Entry.Metadata:
-		return rest, []string{"passed over the newer snapshot " + newest.snapshot.name + ", which a rollback rejected"}
+		return rest, []phrase.Text{phrase.Sprintf("passed over the newer snapshot %s, which a rollback rejected", phrase.Snapshot(newest.snapshot.name))}
 	}
 	return rest, nil
 }
@@ -112,14 +113,14 @@ func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []s
 // onlyUnfinished returns the error for a path that no snapshot but an unfinished one has.
 func onlyUnfinished(subject string, s *snapshot) *problem.Error {
 	return problem.Errorf(problem.CodeFileNotFound, "%s is only in snapshot %s, which was taken during an unfinished rollback.",
-		subject, s.name).Hint(useAnyway(s.name))
+		subject, phrase.Snapshot(s.name)).Hint(useAnyway(s.name))
 }
 
 // refuseUncertain returns the error for a request that must not proceed with a snapshot that may be the wrong one.
 func (t tree) refuseUncertain() *problem.Error {
 	name := t.root.snapshot.name
 	return problem.Errorf(problem.CodePeerUnreachable, "%s was found in snapshot %s, but a newer one may exist. Nothing was restored.",
-		t.history.subject(), name).Hint(useAnyway(name))
+		t.history.subject(), phrase.Snapshot(name)).Hint(useAnyway(name))
 }
 
 // passOverDamage selects the newest snapshot with an intact copy of the path, if there is one.
@@ -135,8 +136,9 @@ func (t *tree) passOverDamage(all []sighting) {
 	}
 }
 
-func passedOver(snapshot string) string {
-	return "the newer snapshot " + snapshot + " is damaged; --skip-damaged restores its readable files"
+func passedOver(snapshot string) phrase.Text {
+	return phrase.Sprintf("the newer snapshot %s is damaged; %s restores its readable files",
+		phrase.Snapshot(snapshot), phrase.Option("--skip-damaged", "skipping damaged files"))
 }
 
 // checkParts fails if one of the parts that existed is missing.
@@ -185,7 +187,7 @@ func (s selection) checkDamage(accept tolerance) error {
 	}
 	files, _ := s.history.damageOf(s.sources[0])
 	if !s.root.Entry.IsDir() {
-		return fail.NoReadableCopy(s.history.subject(), []string{"verification found it damaged in snapshot " + s.root.snapshot.name})
+		return fail.NoReadableCopy(s.history.subject(), []phrase.Text{phrase.Sprintf("verification found it damaged in snapshot %s", phrase.Snapshot(s.root.snapshot.name))})
 	}
 	return fail.SnapshotDamaged(s.history.subject(), s.root.snapshot.name, s.escape(files))
 }
@@ -206,4 +208,9 @@ func (h *history) follows(s *snapshot, name string) bool {
 
 func useAnyway(snapshot string) hint.Hint {
 	return hint.Again("--at", snapshot).Remark("to use that snapshot anyway")
+}
+
+// useSnapshot says how to choose a snapshot. verb is the word before that.
+func useSnapshot(verb phrase.Text, snapshot string) phrase.Text {
+	return verb + " " + phrase.Option("--at", "the snapshot") + " " + phrase.Snapshot(snapshot)
 }

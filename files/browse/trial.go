@@ -17,6 +17,7 @@ import (
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -68,7 +69,7 @@ func (b *Browser) TestRestore(ctx context.Context, req fileapi.TestRestore) (fil
 	}
 	want, err := digestIn(ctx, t.source.Store, t.file.Snapshot, t.file.Entry.Path)
 	if err != nil {
-		return fileapi.RestoreTest{}, fail.NoReadableCopy(result.Path, []string{"the source's snapshot cannot be read: " + err.Error()})
+		return fileapi.RestoreTest{}, fail.NoReadableCopy(result.Path, []phrase.Text{phrase.Sprintf("the source's snapshot cannot be read: %s", err)})
 	}
 	restore := fileapi.RestoreFile{Path: result.Path, At: t.file.snapshot.name, To: result.To}
 	err = b.readingOnly(t.file.holder.Location).Restore(ctx, restore, func(progress fileapi.FileRestore) error {
@@ -146,7 +147,7 @@ func (h *history) planTrial(ctx context.Context, dir string) (trial, error) {
 		below := filetree.Range{Dir: h.path, Recursive: true}
 		found, err := held.Store.Search(ctx, SearchQuery{Snapshots: []btrfs.UUID{s.origin}, Range: below, Limit: trialEntries})
 		if err != nil {
-			return trial{}, fail.NoReadableCopy(h.subject(), []string{fmt.Sprintf("the copy on %s failed: %v", held, err)})
+			return trial{}, fail.NoReadableCopy(h.subject(), []phrase.Text{phrase.Sprintf("the copy on %s failed: %v", held, err)})
 		}
 		candidates = nil
 		for _, m := range found {

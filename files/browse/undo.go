@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
@@ -38,7 +39,7 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 	}
 	reason := strings.TrimSuffix(err.Error(), ".")
 	if r.force || r.status.MissingOnly {
-		r.warn("this cannot be undone, because the previous state was not saved: " + reason)
+		r.warn(phrase.Sprintf("this cannot be undone, because the previous state was not saved: %s", reason))
 		return nil
 	}
 	return problem.Errorf(problem.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
@@ -121,7 +122,7 @@ func (r *restoring) saveResult(ctx context.Context) {
 		return
 	}
 	if err := r.browser.SaveResult(ctx, shell.UnescapePath(r.dest.name)); err != nil {
-		r.warn("the newest snapshot lacks the restored files until the next run: " + err.Error())
+		r.warn(phrase.Sprintf("the newest snapshot lacks the restored files until the next run: %s", err))
 	}
 }
 
@@ -145,7 +146,7 @@ func (r *restoring) withUndo(err error) error {
 	if r.status.SavedSnapshot == "" {
 		return err
 	}
-	return problem.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, r.status.SavedSnapshot)
+	return problem.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, phrase.Snapshot(r.status.SavedSnapshot))
 }
 
 // isLive reports whether the live share has the requested path.

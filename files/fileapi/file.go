@@ -1,7 +1,11 @@
 // Package fileapi defines the requests and answers with which clients find, list and restore files.
 package fileapi
 
-import "time"
+import (
+	"time"
+
+	"btrmesh/internal/phrase"
+)
 
 // In the file routes, every path, name and pattern has the form of shell.EscapePath. The Path of a request is
 // absolute or SHARE/PATH, where SHARE may also be the address of a replica. If it names no share, it is taken
@@ -209,13 +213,13 @@ type SnapshotDiff struct {
 type FileRestore struct {
 	File
 	FileSnapshot
-	To          string   `json:"to"`
-	Overwrites  bool     `json:"overwrites"`
-	Done        bool     `json:"done"`
-	Entries     int64    `json:"entries"`
-	DoneBytes   int64    `json:"done_bytes"`   // without holes
-	ClonedBytes int64    `json:"cloned_bytes"` // the part of DoneBytes that was reflinked
-	Warnings    []string `json:"warnings,omitempty"`
+	To          string        `json:"to"`
+	Overwrites  bool          `json:"overwrites"`
+	Done        bool          `json:"done"`
+	Entries     int64         `json:"entries"`
+	DoneBytes   int64         `json:"done_bytes"`   // without holes
+	ClonedBytes int64         `json:"cloned_bytes"` // the part of DoneBytes that was reflinked
+	Warnings    []phrase.Text `json:"warnings,omitempty"`
 
 	ResumedBytes int64 `json:"resumed_bytes,omitempty"` // the part of DoneBytes that an interrupted restore had fetched
 

@@ -1,6 +1,10 @@
 package fileapi
 
-import "cmp"
+import (
+	"cmp"
+
+	"btrmesh/internal/phrase"
+)
 
 // RecentDays is how long a deletion counts as recent.
 const RecentDays = 30
@@ -25,7 +29,7 @@ type FoundFiles struct {
 	LiveDir string      `json:"live_dir,omitempty"` // see FileList
 	Entries []FileEntry `json:"entries"`            // matches by path, deletions newest first; Since marks the missing ones
 	More    bool        `json:"more,omitempty"`     // the limit has cut Entries short
-	Problem string      `json:"problem,omitempty"`  // why the share could not be fully searched
+	Problem phrase.Text `json:"problem,omitempty"`  // why the share could not be fully searched
 
 	Partial bool `json:"partial,omitempty"` // only some local snapshots were searched; a later answer for the share replaces this one
 	Pending int  `json:"pending"`           // the shares whose last answer is yet to come

@@ -1,8 +1,7 @@
 package fail
 
 import (
-	"fmt"
-
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -22,7 +21,7 @@ func FileExists(path string) *problem.Error {
 }
 
 // NoReadableCopy reports why each copy of a path could not be read.
-func NoReadableCopy(path string, reasons []string) *problem.Error {
+func NoReadableCopy(path string, reasons []phrase.Text) *problem.Error {
 	return problem.Fail(problem.CodeFileUnreadable, "path", path, "reasons", reasons)
 }
 
@@ -49,7 +48,7 @@ func NoSnapshotAt(text, known string) *problem.Error {
 // NotATime reports text that is neither the name of a snapshot nor a time.
 func NotATime(text string, cause error) *problem.Error {
 	e := NoSnapshotAt(text, cause.Error())
-	e.Msg = fmt.Sprintf("cannot read the time %.80q.", text)
+	e.Msg = phrase.Sprintf("cannot read the time %.80q.", text)
 	return e
 }
 

@@ -2,6 +2,7 @@ package fail
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -41,7 +42,7 @@ func BadName(kind, name string, cause error, fix hint.Hint) *problem.Error {
 }
 
 // BadRate reports an invalid value for the rate limit named what.
-func BadRate(what, text string) *problem.Error {
+func BadRate(what phrase.Text, text string) *problem.Error {
 	return problem.Fail(problem.CodeBadRate, "what", what, "text", text)
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -14,7 +15,7 @@ func SnapshotModified(replica, snapshot, reason string, fix hint.Hint) *problem.
 }
 
 // ReplicaDiffers reports the differences that a verification found and the disks at fault.
-func ReplicaDiffers(replica, source, snapshot, count string, found, fault []string, hints hint.List) *problem.Error {
+func ReplicaDiffers(replica, source, snapshot, count string, found []string, fault []phrase.Text, hints hint.List) *problem.Error {
 	return problem.Fail(problem.CodeReplicaDamaged,
 		"replica", replica, "source", source, "snapshot", snapshot, "count", count, "found", found, "fault", fault).Hint(hints...)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 )
@@ -41,7 +42,7 @@ func RunCancelled(task string, run uint64) *problem.Error {
 }
 
 // RunFailed reports that an awaited run failed.
-func RunFailed(task string, run uint64, reason string) *problem.Error {
+func RunFailed(task string, run uint64, reason phrase.Text) *problem.Error {
 	return problem.Fail(problem.CodeRunFailed, "task", task, "run", run, "why", reason)
 }
 
@@ -51,7 +52,7 @@ func RunNotFound(task string, run uint64) *problem.Error {
 }
 
 // RunPaused reports that the window of an awaited run closed.
-func RunPaused(task string, run uint64, until string) *problem.Error {
+func RunPaused(task string, run uint64, until phrase.Text) *problem.Error {
 	return problem.Fail(problem.CodeRunPaused, "task", task, "run", run, "until", until)
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -74,7 +75,7 @@ func SSHKeyRefused(host, user, publicKey string) *problem.Error {
 // SSHKeyBlockRefused is like SSHKeyRefused for ProFTPD, which needs the key as a block of lines.
 func SSHKeyBlockRefused(host, user, publicKey string, block []string) *problem.Error {
 	e := SSHKeyRefused(host, user, publicKey)
-	e.Facts = append([]string{"the server is ProFTPD; add these lines, without indentation, to that account's authorized keys, and try again:"},
-		block...)
+	e.Facts = phrase.Each(append([]string{"the server is ProFTPD; add these lines, without indentation, to that account's authorized keys, and try again:"},
+		block...))
 	return e
 }

@@ -5,25 +5,34 @@
 package hint
 
 import (
-	"fmt"
 	"slices"
+
+	"btrmesh/internal/phrase"
 )
 
 // Hint is a recommendation: usually a command, with words around it. Its methods return changed copies. The zero value means none.
 //
 // JSON has the text of a hint. The database has its fields, so their numbers must not change.
 type Hint struct {
-	Commands  []Command `cbor:"1,keyasint,omitzero"` // run one after the other; none for advice in words
-	Appliance string    `cbor:"2,keyasint,omitzero"` // to run them on; empty for the one that shows the hint
-	Lead      string    `cbor:"3,keyasint,omitzero"` // the words before the commands, such as "to undo it" or "then,"
-	Comment   string    `cbor:"4,keyasint,omitzero"` // the words after them, on one line
+	Commands  []Command   `cbor:"1,keyasint,omitzero"` // run one after the other; none for advice in words
+	Appliance string      `cbor:"2,keyasint,omitzero"` // to run them on; empty for the one that shows the hint
+	Lead      phrase.Text `cbor:"3,keyasint,omitzero"` // the words before the commands, such as "to undo it" or "then,"
+	Comment   string      `cbor:"4,keyasint,omitzero"` // the words after them, on one line
 
 	IsForOthers  bool `cbor:"5,keyasint,omitzero"` // the commands are for a machine outside the mesh
 	IsLastResort bool `cbor:"6,keyasint,omitzero"` // it ends the wait for something absent
 }
 
 // Say returns advice without a command.
-func Say(format string, args ...any) Hint { return Hint{Lead: fmt.Sprintf(format, args...)} }
+func Say(format string, args ...any) Hint { return Hint{Lead: phrase.Sprintf(format, args...)} }
+
+// Sentence returns h for a place that has no buttons. A page shows its words without its command.
+func (h Hint) Sentence() phrase.Text {
+	if len(h.Commands) == 0 {
+		return h.Lead
+	}
+	return phrase.Option(h.String(), h.Lead.String())
+}
 
 // IsZero reports whether h is no hint.
 func (h Hint) IsZero() bool { return len(h.Commands) == 0 && h.Lead == "" }
@@ -41,13 +50,15 @@ func (h Hint) ForOthers() Hint {
 }
 
 // Intro sets the words before the commands.
-func (h Hint) Intro(text string) Hint {
+func (h Hint) Intro(text phrase.Text) Hint {
 	h.Lead = text
 	return h
 }
 
 // Introf is like Intro, with the arguments of fmt.Sprintf.
-func (h Hint) Introf(format string, args ...any) Hint { return h.Intro(fmt.Sprintf(format, args...)) }
+func (h Hint) Introf(format string, args ...any) Hint {
+	return h.Intro(phrase.Sprintf(format, args...))
+}
 
 // Remark sets the words after the commands.
 func (h Hint) Remark(text string) Hint {
@@ -87,7 +98,7 @@ func (h Hint) Equal(other Hint) bool { return h.String() == other.String() }
 // Expand returns h with expand applied to each name and sentence in it.
 func (h Hint) Expand(expand func(string) string) Hint {
 	h.Appliance = expand(h.Appliance)
-	h.Lead = expand(h.Lead)
+	h.Lead = phrase.Text(expand(string(h.Lead)))
 	h.Comment = expand(h.Comment)
 	h.Commands = slices.Clone(h.Commands)
 	for i, c := range h.Commands {

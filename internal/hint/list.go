@@ -1,6 +1,10 @@
 package hint
 
-import "slices"
+import (
+	"slices"
+
+	"btrmesh/internal/phrase"
+)
 
 // List is several hints, the least destructive first.
 type List []Hint
@@ -9,6 +13,14 @@ type List []Hint
 func Texts(texts ...string) (list List) {
 	for _, text := range texts {
 		list = append(list, Text(text))
+	}
+	return list
+}
+
+// Sentences returns advice without commands.
+func Sentences(texts []phrase.Text) (list List) {
+	for _, text := range texts {
+		list = append(list, Hint{Lead: text})
 	}
 	return list
 }

@@ -5,27 +5,31 @@ import (
 	"strings"
 
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 )
 
 // String returns h as a line for a terminal. In a container, the commands for this appliance are those of its host.
 func (h Hint) String() string {
 	if len(h.Commands) == 0 {
-		return h.Lead
+		return h.Lead.String()
 	}
 	line := h.CommandLine()
 	if h.Comment != "" {
 		line += "  # " + h.Comment
 	}
-	prefix := strings.TrimSuffix(h.Lead, ",")
+	prefix := strings.TrimSuffix(h.Lead.String(), ",")
 	if h.Appliance != "" {
-		prefix = strings.TrimSpace(h.Lead + " on " + h.Appliance)
+		prefix = strings.TrimSpace(h.Lead.String() + " on " + h.Appliance)
 	}
 	if prefix == "" {
 		return line
 	}
 	return prefix + ": " + line
 }
+
+// After returns h as the end of a sentence, with some words before it. A page leaves out both.
+func (h Hint) After(words string) phrase.Text { return phrase.ForTerminal(words + h.String()) }
 
 // CommandLine is like String, without the words around the commands.
 func (h Hint) CommandLine() string {

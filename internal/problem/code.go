@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Declaration describes the errors that have one code. Codes are stable, so scripts may match on them.
@@ -20,11 +21,11 @@ type Declaration struct {
 // In text and in hints, {name} stands for an argument. A fact or hint with a missing argument is omitted. A list is joined with
 // commas, except that a line consisting of one placeholder becomes one line per item.
 type form struct {
-	text  string
+	text  phrase.Text
 	hints hint.List
 }
 
-func says(text string, hints ...hint.Hint) form { return form{text, hints} }
+func says(text phrase.Text, hints ...hint.Hint) form { return form{text, hints} }
 
 // declarations is complete once the package is initialised.
 var declarations []Declaration

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/step"
 )
 
@@ -29,8 +30,8 @@ var (
 			hint.Shell("sudo mv -T %s %s", "{path}", "{aside}").Intro("to use that name, rename the existing share first")))
 
 	CodeTaskExists = declare("task_exists", ExitConflict, "an equivalent task already exists",
-		says("{share} already replicates to {target}:{pool} (task {task}, disabled since {since}).", hint.TaskEnable.For("{task}")),
-		says("{share} already replicates to {target}:{pool} (task {task}).", hint.TaskList))
+		says("{share} already replicates to "+phrase.Place("{target}", "{pool}")+" (task {task}, disabled since {since}).", hint.TaskEnable.For("{task}")),
+		says("{share} already replicates to "+phrase.Place("{target}", "{pool}")+" (task {task}).", hint.TaskList))
 
 	CodePolicyExists = declare("policy_exists", ExitConflict, "a policy has that name",
 		says("a policy called {policy} already exists.", hint.PolicyShow.For("{policy}")))
@@ -61,35 +62,35 @@ var (
 		says("{appliance} did not understand a request of protocol {ours}.", hint.Version.Switch("--all")))
 
 	CodeReplicaModified = declare("replica_modified", ExitConflict, "the replica was made writable outside btrmesh",
-		says("{replica} on {target} was made writable by hand; it was left untouched.\n"+
+		says(phrase.Replica("{replica}")+" on {target} was made writable by hand; it was left untouched.\n"+
 			"a full transfer creates a new copy next to it",
 			hint.Restore.For("{replica}").With("--as", "{flat_share}-kept").On("{target}"),
 			hint.TaskRun.For("{task}").Switch("--full").On("{source}")))
 
 	CodeReplicaPromoted = declare("replica_promoted", ExitConflict, "the replica was promoted to a share",
-		says("{replica} was promoted on {target} on {since}; runs from {source} are refused, and task {homeward} replicates it back.\n"+
+		says(phrase.Replica("{replica}")+" was promoted on {target} on {since}; runs from {source} are refused, and task {homeward} replicates it back.\n"+
 			"to use the share on {source} again, hand it over and fail back",
 			step.HandOver("{source}", "{share}").On("{target}"),
 			step.FailBack("{target}", "{share}").On("{source}"),
 			step.UndoFailover("{source}", "{share}").On("{target}").Intro("or, if it was only a test,")),
-		says("{replica} was promoted on {target} on {since}; runs from {source} are refused.\n"+
+		says(phrase.Replica("{replica}")+" was promoted on {target} on {since}; runs from {source} are refused.\n"+
 			"complete the failover to keep the changes made on {target}\n"+
 			"to discard those changes and resume this task instead, delete the promoted share on {target}",
 			step.FailOver("", "{replica}").On("{target}")),
-		says("{replica} was already promoted to share {share} on {since}.",
+		says(phrase.Replica("{replica}")+" was already promoted to share {share} on {since}.",
 			step.FailOver("", "{replica}")))
 
 	CodeReplicaNeeded = declare("replica_needed", ExitConflict, "the replica is still in use and cannot be deleted",
-		says("{replica} is kept up to date by {task} on {source}.", hint.TaskDisable.For("{task}").On("{source}")),
-		says("{replica} is forwarded to {onward} by {task}.", hint.TaskDisable.For("{task}")),
-		says("{replica} was promoted; without it, sending {promoted} back to {home} requires a full transfer.",
+		says(phrase.Replica("{replica}")+" is kept up to date by {task} on {source}.", hint.TaskDisable.For("{task}").On("{source}")),
+		says(phrase.Replica("{replica}")+" is forwarded to {onward} by {task}.", hint.TaskDisable.For("{task}")),
+		says(phrase.Replica("{replica}")+" was promoted; without it, sending {promoted} back to {home} requires a full transfer.",
 			step.FailOver("", "{replica}")),
-		says("{silent} is unreachable and may still replicate to {replica}.",
+		says("{silent} is unreachable and may still replicate to "+phrase.Replica("{replica}")+".",
 			hint.ApplianceRemove.For("{silent}").Switch("--lost").AsLastResort()))
 
 	CodeReplicaDamaged = declare("replica_damaged", ExitFailure, "verification found a difference",
-		says("{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n{fault}"),
-		says("the newest snapshot of {replica}, {snapshot}, has changed since it was received: {why}."))
+		says(phrase.Replica("{replica}")+" differs from {source} in snapshot "+phrase.Snapshot("{snapshot}")+": {count}.\n{found}\n{fault}"),
+		says("the newest snapshot of "+phrase.Replica("{replica}")+", {snapshot}, has changed since it was received: {why}."))
 
 	CodeShareHandedOver = declare("share_handed_over", ExitConflict, "the share is read-only after a handover",
 		says("{share} was handed over to {target} on {since} and is read-only here.",

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Codes of the errors about the daemon, its state and its web UI.
@@ -61,7 +62,7 @@ var (
 		says("{file} cannot be restored: {why}."),
 		says("{file} is the state of {appliance}, but {dir} has the key of {other}.", hint.Shell("sudo mv %s %s", "{dir}", "{aside}")),
 		says("{file} does not contain the key of {appliance}, and there is none in {dir}.\n"+
-			"put the file identity.key of {appliance} there, or restore a backup that was made with --with-key"))
+			"put the file identity.key of {appliance} there, or restore a backup that was made with "+phrase.Option("--with-key", "its key")))
 
 	CodeConfigured = declare("already_configured", ExitConflict, "the configuration file sets a different name",
 		says("{path} already names this appliance {name}."))

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Codes of the errors about invalid input.
@@ -26,7 +27,7 @@ var (
 		says("{kind} needs a name."))
 
 	CodeBadFrequency = declare("bad_frequency", ExitUsage, "the interval cannot be parsed",
-		says("cannot read --every \"{text}\".\ngive seconds (300) or a duration (300s, 5m, 1h)"))
+		says("cannot read "+phrase.Option("--every", "the interval")+" \"{text}\".\ngive seconds (300) or a duration (300s, 5m, 1h)"))
 
 	CodeFrequencyTooSmall = declare("frequency_too_small", ExitUsage, "the interval is below 60 seconds",
 		says("the interval is {every} s; the minimum is 60 s.", hint.Again("--every", "1m")))
@@ -45,7 +46,7 @@ var (
 			"give a host name or IP address, with the port if it is not 7945: 192.168.1.11, nas-b.example:7946, [fd00::11]:7945"))
 
 	CodeNeedsYes = declare("needs_yes", ExitUsage, "confirmation requires a terminal or --yes",
-		says("{command} requires confirmation; run it in a terminal or add --yes."))
+		says("{command} requires confirmation; run it in a terminal"+phrase.ForTerminal(" or add --yes")+"."))
 
 	CodeNotConfirmed = declare("not_confirmed", ExitUsage, "the typed confirmation did not match",
 		says("the input does not match {want}; nothing was changed."))

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/step"
 )
 
@@ -18,7 +19,7 @@ var (
 		says("{address} is not the appliance that made this invite: its ID is {shown}, but the code expects {want}. Nothing "+
 			"was stored."),
 		says("{address} is {here} itself, not the appliance that made this invite. Nothing was stored.\n"+
-			"give --at an address of the other appliance",
+			"give "+phrase.ForTerminal("--at ")+"an address of the other appliance",
 			hint.PairDiscover))
 
 	CodeInviteRefused = declare("invite_refused", ExitNotAllowed, "the inviter rejected the invite or did not confirm it",

@@ -2,12 +2,13 @@ package problem
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Codes of the errors about files and restores.
 var (
 	CodeFileNotFound = declare("file_not_found", ExitNotFound, "the searched snapshots do not have the path",
-		says("{path} is not in snapshot {snapshot}.", hint.FileVersions.For("{path}")),
+		says("{path} is not in snapshot "+phrase.Snapshot("{snapshot}")+".", hint.FileVersions.For("{path}")),
 		says("{path} is in none of the snapshots that were searched.", hint.FileFind.For("{name}").With("--in", "{share}")))
 
 	CodeSearchIncomplete = declare("search_incomplete", ExitFailure,

@@ -2,6 +2,7 @@ package problem
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Codes of the errors about failed runs.
@@ -12,11 +13,11 @@ var (
 		says("{target} does not let {source} write into pool {pool}.", hint.PoolAllow.For("{pool}", "{source}").On("{target}")))
 
 	CodeQuotaExceeded = declare("quota_exceeded", ExitTransfer, "a grant's quota or a btrfs quota is used up",
-		says("{source} has used {used} granted in {target}:{pool}; this run needs ~{need}.",
+		says("{source} has used {used} granted in "+phrase.Place("{target}", "{pool}")+"; this run needs ~{need}.",
 			hint.PoolAllow.For("{pool}", "{source}").With("--quota", "{enough}").On("{target}"),
 			thinTask, thinPolicy, askTask, askPolicy),
 		says("a btrfs quota in pool {full} on {source} is used up: there is no room for a snapshot of {share}.", hint.Space),
-		says("{target}:{pool}: {why}.", hint.PoolList.With("--on", "{target}")))
+		says(phrase.Place("{target}", "{pool}")+": {why}.", hint.PoolList.With("--on", "{target}")))
 
 	CodePoolInUse = declare("pool_in_use", ExitConflict, "an operation needs the snapshots that a purge would delete")
 
@@ -27,23 +28,23 @@ var (
 			hint.Space.AsRoot().For("{first_copy}")),
 		says("vault {vault} is full.", thinTask, thinPolicy, askTask, askPolicy, hint.VaultList, hint.VaultPrune.For("{vault}")),
 		says("there is not enough space to restore {restoring}.", hint.Space, hint.Shell("df -h %s", "{dir}")),
-		says("{target}:{pool} has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent. The "+
+		says(phrase.Place("{target}", "{pool}")+" has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent. The "+
 			"first copy of {first_copy} does not fit.\n"+
 			"replicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
 			thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}"),
 			hint.Space.AsRoot().For("{first_copy}").On("{source}")),
-		says("{target}:{pool}: {why}. The first copy of {first_copy} does not fit.\n"+
+		says(phrase.Place("{target}", "{pool}")+": {why}. The first copy of {first_copy} does not fit.\n"+
 			"replicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
 			thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}"),
 			hint.Space.AsRoot().For("{first_copy}").On("{source}")),
-		says("{target}:{pool} has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent.\n"+
+		says(phrase.Place("{target}", "{pool}")+" has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent.\n"+
 			"replicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
 			thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}")),
 		says("pool {full} on {source} is full: there is no room for a snapshot of {share}.", hint.Space),
-		says("{target}:{pool}: {why}.\nreplicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
+		says(phrase.Place("{target}", "{pool}")+": {why}.\nreplicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
 			thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}")))
 
@@ -80,7 +81,7 @@ var (
 			hint.Shell("find . | LC_ALL=C awk 'length > 4097'")))
 
 	CodeBadWindow = declare("bad_window", ExitUsage, "the time window cannot be parsed",
-		says("cannot read --window \"{window}\": {why}.\n"+
+		says("cannot read "+phrase.Option("--window", "the time window")+" \"{window}\": {why}.\n"+
 			"give a local time range (22:00-06:00), optionally with a limit for other times (22:00-06:00,outside=2M), or off"))
 
 	CodeBadRate = declare("bad_rate", ExitUsage, "the bandwidth limit is invalid",

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 )
@@ -22,8 +22,8 @@ import (
 type Error struct {
 	Code  string            `json:"code"`
 	Exit  int               `json:"exit"`
-	Msg   string            `json:"message"`
-	Facts []string          `json:"facts,omitempty"`
+	Msg   phrase.Text       `json:"message"`
+	Facts []phrase.Text     `json:"facts,omitempty"`
 	Hints hint.List         `json:"hints,omitempty"`
 	Args  map[string]string `json:"args,omitempty"`
 
@@ -35,58 +35,68 @@ type Error struct {
 // Fail returns the error for code. args alternates names and values. A value may be a string, a []string, a
 // time.Time (shown as a date), a time.Duration or anything that fmt can print. Empty values are omitted.
 func Fail(code string, args ...any) *Error {
-	named := map[string]string{}
+	named := map[string]phrase.Text{}
 	for i := 0; i+1 < len(args); i += 2 {
 		if text := argument(args[i+1]); text != "" {
 			named[fmt.Sprint(args[i])] = text
 		}
 	}
-	return Explain(code, named)
+	return explain(code, named)
 }
 
-func argument(v any) string {
+func argument(v any) phrase.Text {
 	switch v := v.(type) {
 	case nil:
 		return ""
 	case []string:
-		return strings.Join(v, "\n")
+		return phrase.Of(strings.Join(v, "\n"))
 	case time.Time:
 		if v.IsZero() {
 			return ""
 		}
-		return v.Format(time.DateOnly)
+		return phrase.Of(v.Format(time.DateOnly))
 	case time.Duration:
-		return quantity.Duration(v)
+		return phrase.Of(quantity.Duration(v))
 	}
-	return fmt.Sprint(v)
+	return phrase.Sprintf("%v", v)
 }
 
-// ArgAddendum is the argument with a sentence that follows the message of any template.
+// ArgAddendum is the argument with a sentence that follows the message of any form.
 const ArgAddendum = "addendum"
 
-// Explain renders code and args with the message table. They may come from another version, so an unknown code
+// Explain renders code and args by the declaration of code. They may come from another version, so an unknown code
 // falls back to the argument "text" or "why".
 func Explain(code string, args map[string]string) *Error {
-	if addendum := args[ArgAddendum]; addendum != "" {
-		others := maps.Clone(args)
-		delete(others, ArgAddendum)
-		e := Explain(code, others)
-		e.Msg += " " + addendum
-		e.Args = args
-		return e
+	named := map[string]phrase.Text{}
+	for name, value := range args {
+		named[name] = phrase.Of(value)
 	}
+	return explain(code, named)
+}
+
+// arguments are the Args of an error, with their terms.
+type arguments map[string]phrase.Text
+
+func explain(code string, args arguments) *Error {
 	declared := declarationOf(code)
-	e := &Error{Code: code, Exit: declared.Exit, Args: args}
-	isOneOff := len(args) == 1 && args["text"] != ""
-	for _, f := range slices.Concat(declared.forms, fallbacks) {
-		if isOneOff && !strings.Contains(f.text, oneOff.text) {
-			continue
-		}
-		if e.render(f) {
-			return e
+	e := &Error{Code: code, Exit: declared.Exit, Args: map[string]string{}, Msg: phrase.Sprintf("failed with error code %s.", code)}
+	for name, value := range args {
+		e.Args[name] = value.String()
+	}
+	addendum := args[ArgAddendum]
+	delete(args, ArgAddendum)
+	forms := slices.Concat(declared.forms, fallbacks)
+	if isOneOff := len(args) == 1 && args["text"] != ""; isOneOff {
+		forms = slices.DeleteFunc(forms, func(f form) bool { return !f.text.Mentions(oneOff.text) })
+	}
+	for _, f := range forms {
+		if e.render(f, args) {
+			break
 		}
 	}
-	e.Msg = "failed with error code " + code + "."
+	if addendum != "" {
+		e.Msg += " " + addendum
+	}
 	return e
 }
 
@@ -96,24 +106,24 @@ func (e *Error) WithArgs(args map[string]string) *Error {
 }
 
 // render fills e from a form. It returns false if the message needs a missing argument.
-func (e *Error) render(f form) bool {
-	message, facts, _ := strings.Cut(f.text, "\n")
-	text, isComplete := e.fill(message)
+func (e *Error) render(f form, args arguments) bool {
+	lines := f.text.Lines()
+	message, isComplete := args.fill(lines[0])
 	if !isComplete {
 		return false
 	}
-	e.Msg = text
-	for fact := range strings.Lines(facts) {
-		if text, isComplete := e.fill(strings.TrimSuffix(fact, "\n")); isComplete {
-			e.Facts = append(e.Facts, strings.Split(text, "\n")...)
+	e.Msg = message
+	for _, fact := range lines[1:] {
+		if text, isComplete := args.fill(fact); isComplete {
+			e.Facts = append(e.Facts, text.Lines()...)
 		}
 	}
 	for _, h := range f.hints {
 		hasAll := true
 		h = h.Expand(func(word string) string {
-			text, isComplete := e.fill(word)
+			text, isComplete := args.fill(phrase.Text(word))
 			hasAll = hasAll && isComplete
-			return text
+			return text.String()
 		})
 		if hasAll {
 			e.appendHint(h)
@@ -129,37 +139,43 @@ var placeholder = regexp.MustCompile(`\{\w+\}`)
 const flatPrefix = "flat_"
 
 // fill substitutes arguments into line and reports whether all were present.
-func (e *Error) fill(line string) (text string, isComplete bool) {
+func (args arguments) fill(line phrase.Text) (text phrase.Text, isComplete bool) {
 	isComplete = true
-	text = placeholder.ReplaceAllStringFunc(line, func(name string) string {
+	filled := placeholder.ReplaceAllStringFunc(string(line), func(name string) string {
 		key, isFlat := strings.CutPrefix(strings.Trim(name, "{}"), flatPrefix)
-		value := e.Args[key]
+		value := string(args[key])
 		if isFlat {
 			value = strings.ReplaceAll(value, "/", "-")
 		}
 		isComplete = isComplete && value != ""
-		if name == line {
+		if name == string(line) {
 			return value
 		}
 		return strings.ReplaceAll(value, "\n", ", ")
 	})
-	return text, isComplete
+	return phrase.Text(filled), isComplete
 }
 
-// Errorf returns an error with a one-off message that is not in the table.
+// Errorf returns an error with a one-off message that the declaration of code does not have.
 func Errorf(code, format string, args ...any) *Error {
-	return Fail(code, "text", fmt.Sprintf(format, args...))
+	return Fail(code, "text", phrase.Sprintf(format, args...))
 }
 
 // Usage returns an error for an invalid request or command line.
 func Usage(format string, args ...any) *Error { return Errorf(CodeUsage, format, args...) }
 
+// BadFlags is like Usage, for a request that no form can send. Only its message may name flags without [phrase.Option].
+func BadFlags(format string, args ...any) *Error { return Usage(format, args...) }
+
 // Error returns the message alone.
-func (e *Error) Error() string { return e.Msg }
+func (e *Error) Error() string { return e.Msg.String() }
+
+// Phrase is like Error, with the terms of the message.
+func (e *Error) Phrase() phrase.Text { return e.Msg }
 
 // Fact returns e with one more fact.
 func (e *Error) Fact(format string, args ...any) *Error {
-	e.Facts = append(e.Facts, fmt.Sprintf(format, args...))
+	e.Facts = append(e.Facts, phrase.Sprintf(format, args...))
 	return e
 }
 
@@ -179,9 +195,9 @@ func (e *Error) Added() hint.List { return e.added }
 // characters, which may come from a peer, are taken out.
 func (e *Error) Text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "btrmesh: error: %s\n", shell.Plain(e.Msg))
+	fmt.Fprintf(&b, "btrmesh: error: %s\n", shell.Plain(e.Msg.String()))
 	for _, fact := range e.Facts {
-		fmt.Fprintf(&b, "  %s\n", shell.Plain(fact))
+		fmt.Fprintf(&b, "  %s\n", shell.Plain(fact.String()))
 	}
 	for _, fix := range e.Hints {
 		fmt.Fprintf(&b, "btrmesh: hint: %s\n", shell.Plain(fix.String()))
@@ -194,7 +210,7 @@ func AsError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
-	return Errorf(CodeInternal, "%s.", strings.TrimSuffix(err.Error(), "."))
+	return Errorf(CodeInternal, "%s.", phrase.Cause(err).Clause())
 }
 
 // Status returns the HTTP status nearest to e's exit code.

@@ -61,7 +61,7 @@ func namesIn(text string) []string {
 // Arguments that appear only in hints get sample values.
 func renderLike(code, sentence string) *Error {
 	for _, r := range declarationOf(code).forms {
-		message, _, _ := strings.Cut(r.text, "\n")
+		message, _, _ := strings.Cut(r.text.String(), "\n")
 		var pattern strings.Builder
 		for _, part := range names.Split(message, -1) {
 			pattern.WriteString("(.+)" + regexp.QuoteMeta(part))
@@ -155,9 +155,9 @@ func checkCall(t *testing.T, at, code string, args []ast.Expr) {
 	}
 	complete, used := false, map[string]bool{}
 	for _, r := range slices.Concat(declarationOf(code).forms, fallbacks) {
-		sentence, _, _ := strings.Cut(r.text, "\n")
+		sentence, _, _ := strings.Cut(r.text.String(), "\n")
 		complete = complete || !slices.ContainsFunc(namesIn(sentence), func(name string) bool { return !given[name] })
-		for _, name := range namesIn(r.text + strings.Join(r.hints.Strings(), "\n")) {
+		for _, name := range namesIn(r.text.String() + strings.Join(r.hints.Strings(), "\n")) {
 			used[name] = true
 		}
 	}

@@ -24,7 +24,7 @@ func TestResolve_UniquePrefix(t *testing.T) {
 func TestResolve_ListsCandidates(t *testing.T) {
 	_, err := problem.Resolve("task", "photos", []string{"photos-nas-c", "vm", "photos-nas-b"})
 	e := wantCode(t, err, problem.CodeAmbiguous)
-	if e.Exit != 2 || len(e.Facts) != 1 || e.Facts[0] != "photos-nas-b, photos-nas-c" {
+	if e.Exit != 2 || len(e.Facts) != 1 || e.Facts[0].String() != "photos-nas-b, photos-nas-c" {
 		t.Errorf("error is %+v", e)
 	}
 }
@@ -36,7 +36,7 @@ func TestResolve_NotFound(t *testing.T) {
 		{"appliance", "nas-d", problem.CodeApplianceNotFound, "nas-d is not a known appliance."},
 	} {
 		_, err := problem.Resolve(c.kind, c.given, []string{"vm-nas-b"})
-		if e := wantCode(t, err, c.code); e.Msg != c.msg || e.Exit != 5 {
+		if e := wantCode(t, err, c.code); e.Msg.String() != c.msg || e.Exit != 5 {
 			t.Errorf("error is %+v, want %q", e, c.msg)
 		}
 	}
@@ -65,7 +65,7 @@ func TestResolve_SuggestsReplicasOfTheGivenSource(t *testing.T) {
 		"docs@nsa-a":      "docs@nas-a?",
 	} {
 		_, err := problem.Resolve("replica", given, names)
-		if _, got, _ := strings.Cut(wantCode(t, err, problem.CodeReplicaNotFound).Msg, "Did you mean "); got != want {
+		if _, got, _ := strings.Cut(wantCode(t, err, problem.CodeReplicaNotFound).Msg.String(), "Did you mean "); got != want {
 			t.Errorf("the suggestion for %s is %q, want %q", given, got, want)
 		}
 	}

@@ -10,16 +10,17 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Silence records an unreachable appliance or an unreadable pool in the response to a mesh-wide query.
 type Silence struct {
-	Appliance string    `json:"appliance"`
-	Pool      string    `json:"pool,omitempty"`    // empty: the whole appliance
-	Reason    string    `json:"reason,omitempty"`  // "offline", "no answer within 2s"
-	AsOf      time.Time `json:"as_of,omitzero"`    // time of the cached data shown; zero if there is none
-	RetryAt   time.Time `json:"retry_at,omitzero"` // when the lock that blocks a vault expires; only in the plan of a recovery
-	Hint      hint.Hint `json:"hint,omitzero"`     // ends the gap
+	Appliance string      `json:"appliance"`
+	Pool      string      `json:"pool,omitempty"`    // empty: the whole appliance
+	Reason    phrase.Text `json:"reason,omitempty"`  // "offline", "no answer within 2s"
+	AsOf      time.Time   `json:"as_of,omitzero"`    // time of the cached data shown; zero if there is none
+	RetryAt   time.Time   `json:"retry_at,omitzero"` // when the lock that blocks a vault expires; only in the plan of a recovery
+	Hint      hint.Hint   `json:"hint,omitzero"`     // ends the gap
 
 	// Incomplete is set by the file routes if the place may have snapshots that would change the answer.
 	Incomplete bool `json:"incomplete,omitempty"`

@@ -7,11 +7,9 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
 )
-
-// codeFailed is the code of the condition that alerts cannot be delivered.
-const codeFailed = "alert.failed"
 
 // failedText describes that condition without its cause.
 const failedText = "alerts cannot be delivered."
@@ -79,7 +77,7 @@ func alertOf(d state.AlertDelivery) Message {
 
 func resolutionOf(d state.AlertDelivery) Message {
 	m := alertOf(d)
-	if d.Code == codeFailed {
+	if d.Code == warncode.AlertFailed {
 		m.Text = failedText
 	}
 	return Message{Over: true, Code: m.Code, Subject: m.Subject, Text: m.Text, Shares: m.Shares, Time: d.Resolved, id: m.id}

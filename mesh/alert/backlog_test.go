@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -83,7 +84,7 @@ func deletedShares(count int) (conditions []control.Condition, texts []string) {
 	for i := range count {
 		share := fmt.Sprintf("projects/customer-%04d", i)
 		text := share + " was deleted on nas-a. Its replica on nas-b is the only copy that remains."
-		conditions = append(conditions, control.Condition{Code: "share.deleted", Subject: share, Level: control.Critical, Text: text})
+		conditions = append(conditions, control.Condition{Code: "share.deleted", Subject: share, Level: control.Critical, Text: phrase.Of(text)})
 		texts = append(texts, text)
 	}
 	return conditions, texts
@@ -100,7 +101,7 @@ func restarted(previous *alert.Teller) *alert.Teller {
 func wantWarning(t *testing.T, teller *alert.Teller, text string) {
 	t.Helper()
 	warning := teller.Failed()
-	if warning == nil || !strings.Contains(warning.Text, text) {
+	if warning == nil || !strings.Contains(warning.Text.String(), text) {
 		t.Fatalf("Failed() = %+v, want %q", warning, text)
 	}
 }
@@ -300,7 +301,7 @@ func TestTeller_ContinuesAlertsOfEarlierRelease(t *testing.T) {
 	hook := startInbox(t)
 	teller := tellerWithStore(t, alert.Config{Webhook: hook.url})
 	err := teller.Store.Update(func(tx *state.Tx) error {
-		return errors.Join(putMigrated(tx, poolFull.Code, "", poolFull.Text), putMigrated(tx, "task.late", "vm", "vm is late."))
+		return errors.Join(putMigrated(tx, poolFull.Code, "", poolFull.Text.String()), putMigrated(tx, "task.late", "vm", "vm is late."))
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
@@ -18,7 +19,7 @@ import (
 func grouped(code, level string, scope control.Scope, shares ...string) control.Cause {
 	c := control.Cause{
 		ID: control.CauseID{Code: code, Subject: "nas-b:tank"}, Code: code, Subject: "nas-b:tank", Level: level, Urgent: scope.Urgent,
-		Since: time.Now().Add(-time.Hour), Text: fmt.Sprintf("%s of %d.", code, len(shares)), Shares: shares,
+		Since: time.Now().Add(-time.Hour), Text: phrase.Sprintf("%s of %d.", code, len(shares)), Shares: shares,
 	}
 	for _, share := range shares {
 		scope.Shares = []string{share}

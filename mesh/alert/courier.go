@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 )
 
 const (
@@ -32,11 +33,11 @@ type courier struct {
 type pass struct {
 	ledger    *ledger
 	appliance string
-	reword    func(string) string // may be nil; see Teller.Reword
-	link      string
-	isHeld    func(Message) bool // selects the messages that wait for the end of quiet hours or of a snooze
-	deadline  time.Time
-	progress  func() // called after each delivery
+
+	link     string
+	isHeld   func(Message) bool // selects the messages that wait for the end of quiet hours or of a snooze
+	deadline time.Time
+	progress func() // called after each delivery
 }
 
 // report is the outcome of a pass on one channel.
@@ -59,7 +60,7 @@ func (c *courier) run(ctx context.Context, p pass) report {
 				failed++
 			}
 			// A command that rejects every resolution would otherwise raise and resolve this warning forever.
-			resolvesOwnWarning := over && b.message.Code == codeFailed
+			resolvesOwnWarning := over && b.message.Code == warncode.AlertFailed
 			if !resolvesOwnWarning {
 				r = report{attempted: true, err: cmp.Or(err, r.err)}
 			}
@@ -87,9 +88,6 @@ func (c *courier) deliver(ctx context.Context, p pass, b batch) error {
 	m.Appliance = p.appliance
 	if !m.Over {
 		m.Link = p.link
-	}
-	if c.channel.isReadByPeople() && p.reword != nil {
-		m.Text = p.reword(m.Text)
 	}
 	if err := c.send(ctx, m, p.deadline); err != nil {
 		c.failures[b.covers[0].id]++

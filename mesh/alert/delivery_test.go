@@ -104,7 +104,7 @@ func TestTeller_OneFailedChannelIsWarning(t *testing.T) {
 	tell(t, teller, poolFull)
 	tell(t, teller, poolFull)
 	only(t, received)
-	if warning := teller.Failed(); warning == nil || !strings.Contains(warning.Text, "command") {
+	if warning := teller.Failed(); warning == nil || !strings.Contains(warning.Text.String(), "command") {
 		t.Errorf("Failed() = %v", warning)
 	}
 	if delivered, err := teller.Test(t.Context()); err == nil || len(delivered) != 1 {

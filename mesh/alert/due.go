@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
 )
 
@@ -99,7 +100,7 @@ func (now moment) allows(c control.Cause, since time.Time) bool {
 	case c.Level == control.Critical, c.Urgent:
 		return true
 	}
-	hasLasted := now.at.Sub(since) >= gracePeriod || c.Code == control.NoteHookFailed // no outage, so waiting cannot end it
+	hasLasted := now.at.Sub(since) >= gracePeriod || c.Code == warncode.HookFailed // no outage, so waiting cannot end it
 	return !now.quiet && hasLasted
 }
 
@@ -206,7 +207,7 @@ func eventDigests(c control.Cause, isNew func(keys []string) bool) []byte {
 func deliveryOf(c control.Cause, at time.Time) state.AlertDelivery {
 	return state.AlertDelivery{
 		Version: state.AlertDeliveryVersion, Code: c.ID.Code, Subject: c.ID.Subject, SentCode: c.Code, SentSubject: c.Subject,
-		Level: c.Level, Urgent: c.Urgent, Text: c.Text, Hints: c.Hints.Strings(), Shares: c.Shares, Raised: at,
+		Level: c.Level, Urgent: c.Urgent, Text: c.Text.String(), Hints: c.Hints.Strings(), Shares: c.Shares, Raised: at,
 		ShareDigests: digests(c.Shares),
 		EventDigests: eventDigests(c, func([]string) bool { return false }),
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
 )
 
@@ -40,7 +41,7 @@ func countWaiting(deliveries []state.AlertDelivery, channel string, isHeld func(
 	count := 0
 	for _, d := range deliveries {
 		m, isOwed := entry{AlertDelivery: d}.owed(channel)
-		if isOwed && d.Code != codeFailed && !isHeld(m) {
+		if isOwed && d.Code != warncode.AlertFailed && !isHeld(m) {
 			count++
 		}
 	}
@@ -115,7 +116,7 @@ func (e entry) after(c change) entry {
 		e.Pending = before.Pending
 		e.Told = before.Told
 	}
-	if c.kind == resolved && e.Code == codeFailed {
+	if c.kind == resolved && e.Code == warncode.AlertFailed {
 		e.Pending = nil // a channel that works again gets the missed alerts instead
 	}
 	return e

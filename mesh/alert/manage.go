@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
 )
 
@@ -85,7 +86,7 @@ func (t *Teller) Unheard() *control.Condition {
 		return nil
 	}
 	return &control.Condition{
-		Code: "alert.no_channel", Level: control.Note, Text: "no alert channel is set up, so nobody is told about problems.",
+		Code: warncode.AlertNoChannel, Level: control.Note, Text: "no alert channel is set up, so nobody is told about problems.",
 		Hints: hint.List{hint.AlertAdd.For("ntfy"), hint.AlertAdd.Help().Intro("for mail and other services")},
 	}
 }

@@ -121,7 +121,7 @@ func TestTeller_ErrorsOmitSecrets(t *testing.T) {
 		_, c.CA = serverTLS(t)
 		teller := tellerOf(c)
 		_, err := teller.Test(t.Context())
-		if err == nil || strings.Contains(err.Error()+teller.Failed().Text, "canary") {
+		if err == nil || strings.Contains(err.Error()+teller.Failed().Text.String(), "canary") {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
@@ -129,7 +129,7 @@ func TestTeller_ErrorsOmitSecrets(t *testing.T) {
 
 func TestTeller_ReportsInvalidConfigBeforeSending(t *testing.T) {
 	failed := tellerOf(alert.Config{Heartbeat: "canary"}).Failed()
-	if failed == nil || !strings.Contains(failed.Text, "alerts.heartbeat") || strings.Contains(failed.Text, "canary") {
+	if failed == nil || !strings.Contains(failed.Text.String(), "alerts.heartbeat") || strings.Contains(failed.Text.String(), "canary") {
 		t.Errorf("got %+v", failed)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/alert"
-	"btrmesh/mesh/text/glossary"
 )
 
 func TestServices_ReportBeginningAndEnd(t *testing.T) {
@@ -41,7 +41,7 @@ func wantText(t *testing.T, got, part string) {
 func TestNtfy_HeadersAndLongText(t *testing.T) {
 	url, received := startWebServer(t)
 	long := poolFull
-	long.Text = "\xff" + strings.Repeat("€", 3000)
+	long.Text = phrase.Sprintf("\xff%s", strings.Repeat("€", 3000))
 	tell(t, tellerWithStore(t, alert.Config{Ntfy: strings.Replace(url, "//", "//:tk@", 1) + "/topic"}), long)
 	r := only(t, received)
 	wantText(t, r.header.Get("Title"), "nas-a")
@@ -74,10 +74,10 @@ func TestAlert_HasLinkAndPlaceNames(t *testing.T) {
 	const link = "https://nas-a.lan:8485/"
 	url, received := startWebServer(t)
 	long := poolFull
-	long.Text = "the copies on nas-a:vault/cloud are late" + strings.Repeat(".", 3000)
+	long.Text = phrase.Sprintf("the copies on %s are late%s", phrase.Place("nas-a", "vault/cloud"), strings.Repeat(".", 3000))
 	teller := tellerWithStore(t, alert.Config{Ntfy: url + "/topic"})
 	teller.Link = func() string { return link }
-	teller.Reword = glossary.Glossary{Self: "nas-a"}.ForTerminal
+
 	tell(t, teller, long)
 	r := only(t, received)
 	wantText(t, r.header.Get("Click"), link)

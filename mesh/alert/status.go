@@ -6,7 +6,9 @@ import (
 	"sync"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
 )
 
@@ -22,8 +24,8 @@ func (t *Teller) Failed() *control.Condition {
 	}
 	if err := t.status.storeError(); err != nil && len(c.channels()) > 0 {
 		return &control.Condition{
-			Code: codeFailed, Level: control.Degraded, Hints: hint.List{hint.StateCheck},
-			Text: fmt.Sprintf("alerts cannot be recorded, so a restart may repeat or lose some: %s.", oneLine(err)),
+			Code: warncode.AlertFailed, Level: control.Degraded, Hints: hint.List{hint.StateCheck},
+			Text: phrase.Sprintf("alerts cannot be recorded, so a restart may repeat or lose some: %s.", oneLine(err)),
 		}
 	}
 	if c.unread != nil {
@@ -34,7 +36,7 @@ func (t *Teller) Failed() *control.Condition {
 
 func undeliverable(err error) *control.Condition {
 	return &control.Condition{
-		Code: codeFailed, Level: control.Degraded, Text: fmt.Sprintf("alerts cannot be delivered: %v.", err),
+		Code: warncode.AlertFailed, Level: control.Degraded, Text: phrase.Sprintf("alerts cannot be delivered: %v.", err),
 		Hints: hint.List{hint.AlertTest},
 	}
 }

@@ -34,9 +34,6 @@ type Teller struct {
 	// Link, if not nil, returns the URL of the web UI for alerts, or "".
 	Link func() string
 
-	// Reword, if not nil, adapts the text of a message for the channels that people read.
-	Reword func(text string) string
-
 	// Summarize returns the content of a report. Only Report and ReportNow need it.
 	Summarize func(context.Context) (Summary, error)
 
@@ -139,7 +136,7 @@ func (t *Teller) runCouriers(ctx context.Context, c settings, isHeld func(Messag
 	})
 
 	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), isHeld: isHeld, deadline: time.Now().Add(passDuration), progress: notify}
-	p.reword = t.Reword
+
 	if t.Link != nil {
 		p.link = t.Link()
 	}

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/snapshots"
@@ -58,8 +59,8 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	}
 	var names []string
 	for _, subject := range subjects {
-		if fix := a.ownDecisionHint(subject); fix != "" && kind == model.MassChange && len(req.Shares) == 0 {
-			if !slices.Contains(done.Undecided, fix) {
+		if fix := a.ownDecisionHint(subject); !fix.IsZero() && kind == model.MassChange && len(req.Shares) == 0 {
+			if !done.Undecided.Has(fix) {
 				done.Undecided = append(done.Undecided, fix)
 			}
 			continue
@@ -91,7 +92,7 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	if req.Routine && req.DryRun {
 		done.Plan = cmp.Or(done.Plan, req.Would("treat the mass changes of %s as routine", strings.Join(req.Shares, ", ")))
 		for _, routine := range done.Routines {
-			done.Plan.Facts = append(done.Plan.Facts, control.Fact{Name: "routine", Text: say.Routine(routine)})
+			done.Plan.Facts = append(done.Plan.Facts, control.Fact{Name: "routine", Text: phrase.Of(say.Routine(routine))})
 		}
 	}
 	return done, nil
@@ -114,7 +115,7 @@ func (a *API) acknowledgeSnapshot(
 		if !change.Unchanged {
 			done.Changes = append(done.Changes, a.svc.View.SnapshotChange(subject.Name, change))
 			done.Shares = []string{a.shareOfSubject(subject)}
-			done.Plan = req.Would("acknowledge snapshot %s of %s", change.Snapshots[0], req.Shares[0])
+			done.Plan = req.Would("acknowledge snapshot %s of %s", phrase.Snapshot(change.Snapshots[0]), req.Shares[0])
 		}
 	}
 	if _, err := a.svc.Inventory.Ask(ctx, a.Me); err != nil { // a disk that returns must not raise the same alarms
@@ -157,7 +158,7 @@ func (a *API) checkNoneAway(inv *inventory.Inventory, isWanted func(source certs
 	for _, c := range inv.Copies() {
 		if c.ID.Holder == a.Me && c.Offline && hasAlarm(c.Alarms, model.AbandonedBranch) && isWanted(c.ID.Source, string(c.ID.Key)) {
 			place := a.svc.View.Place(c)
-			return problem.Errorf(problem.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", place).
+			return problem.Errorf(problem.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", phrase.PlaceAt(place)).
 				Hint(advice.GiveUp(c.PoolName))
 		}
 	}
@@ -213,13 +214,13 @@ func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share 
 		return nil, problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
 	if req.Snapshot != "" && (len(req.Shares) != 1 || req.Routine || req.NewerWork) {
-		return nil, problem.Usage("--snapshot needs exactly one share, and excludes --routine and --newer-work.")
+		return nil, problem.BadFlags("--snapshot needs exactly one share, and excludes --routine and --newer-work.")
 	}
 	if req.Routine && req.NewerWork {
-		return nil, problem.Usage("--routine cannot be used with --newer-work.")
+		return nil, problem.BadFlags("--routine cannot be used with --newer-work.")
 	}
 	if req.Routine && len(req.Shares) == 0 {
-		return nil, problem.Usage("--routine needs the name of a share.").Hint(hint.Status)
+		return nil, problem.BadFlags("--routine needs the name of a share.").Hint(hint.Status)
 	}
 	var from certs.ID
 	if req.From != "" {

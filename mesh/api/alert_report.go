@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
@@ -48,10 +49,7 @@ func (a *API) ReportSummary(ctx context.Context) (alert.Summary, error) {
 	if err != nil {
 		return alert.Summary{}, err
 	}
-	names := a.svc.View.Glossary()
-	for i, c := range st.Causes {
-		st.Causes[i].Text = names.ForTerminal(c.Text)
-	}
+
 	headline, lines := say.Style{Zone: a.Zone(), Self: a.Name()}.Report(st, a.Now())
-	return alert.Summary{Headline: headline, Lines: lines}, nil
+	return alert.Summary{Headline: headline, Lines: phrase.Strings(lines)}, nil
 }

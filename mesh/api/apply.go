@@ -3,10 +3,10 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/manifest"
@@ -56,16 +56,16 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	applied.History = a.svc.View.History(result.Loss)
 	for _, table := range result.Unmatched {
 		applied.Warnings = append(applied.Warnings,
-			fmt.Sprintf("line %d: ignored, because policy %s has no such copy of %.64q; apply the file again once it has",
+			phrase.Sprintf("line %d: ignored, because policy %s has no such copy of %.64q; apply the file again once it has",
 				table.Line, table.Policy, table.Share))
 	}
 	for _, table := range result.Absent {
 		applied.Warnings = append(applied.Warnings,
-			fmt.Sprintf("line %d: ignored, because there is no %s %.64q; apply the file again once there is", table.Line, table.Kind, table.Name))
+			phrase.Sprintf("line %d: ignored, because there is no %s %.64q; apply the file again once there is", table.Line, table.Kind, table.Name))
 	}
 	for _, table := range result.Strangers {
 		applied.Warnings = append(applied.Warnings,
-			fmt.Sprintf("line %d: ignored, because %.64q with the ID %s is not another member", table.Line, table.Name, table.ID.Short()))
+			phrase.Sprintf("line %d: ignored, because %.64q with the ID %s is not another member", table.Line, table.Name, table.ID.Short()))
 	}
 	for _, c := range result.Changes {
 		applied.Changes = append(applied.Changes, a.describeApplied(c, result.Loss))
@@ -78,17 +78,17 @@ func (a *API) describeApplied(c manifest.Change, account loss.Account) control.F
 	switch {
 	case c.Grant != nil:
 		shown := a.svc.View.Grant(*c.Grant, nil)
-		return control.Fact{Name: "grant " + c.Grant.PoolName + " " + shown.Appliance, Text: new(say.Style).Terms(&shown)}
+		return control.Fact{Name: "grant " + c.Grant.PoolName + " " + shown.Appliance, Text: phrase.Of(new(say.Style).Terms(&shown))}
 	case c.Holder != nil:
-		return control.Fact{Name: "appliance " + a.Peers.NameOf(c.Holder.Appliance), Text: holderActions[c.Holder.Action]}
+		return control.Fact{Name: "appliance " + a.Peers.NameOf(c.Holder.Appliance), Text: phrase.Of(holderActions[c.Holder.Action])}
 	case c.Option != nil:
 		return a.describeAppliedOption(*c.Option)
 	case c.Place != nil:
-		return control.Fact{Name: "place " + a.svc.View.Target(c.Place.Place), Text: "edit" + a.describePruning(c.Place.Edits, account)}
+		return control.Fact{Name: "place " + a.svc.View.Target(c.Place.Place), Text: phrase.Sprintf("edit%s", a.describePruning(c.Place.Edits, account))}
 	case c.Task != nil:
 		return control.Fact{Name: "task " + c.Task.Name, Text: a.describeAppliedTask(*c.Task, account)}
 	default:
-		return control.Fact{Name: "policy " + c.Policy.Name, Text: a.describeAppliedPolicy(*c.Policy, account)}
+		return control.Fact{Name: "policy " + c.Policy.Name, Text: phrase.Of(a.describeAppliedPolicy(*c.Policy, account))}
 	}
 }
 
@@ -97,7 +97,7 @@ func (a *API) describeAppliedOption(c manifest.OptionChange) control.Fact {
 		c.Name = a.Peers.NameOf(id)
 	}
 	text := c.Key + " " + c.Old + " → " + c.New
-	return control.Fact{Name: string(c.Kind) + say.Prefixed(" ", c.Name), Text: strings.ReplaceAll(text, "\n", ", ")}
+	return control.Fact{Name: string(c.Kind) + say.Prefixed(" ", c.Name), Text: phrase.Of(strings.ReplaceAll(text, "\n", ", "))}
 }
 
 var holderActions = map[manifest.HolderAction]string{
@@ -108,15 +108,15 @@ var holderActions = map[manifest.HolderAction]string{
 	manifest.MarkRecovered: "send nothing until it is trusted",
 }
 
-func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) string {
+func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) phrase.Text {
 	if c.Added {
 		return "add"
 	}
-	var parts []string
+	var parts []phrase.Text
 	if c.Edit != nil {
 		prunes := a.svc.View.History(account).PruningOf(func(task string) bool { return task == c.Name })
 		for _, f := range editFacts(*c.Edit, prunes) {
-			parts = append(parts, f.Name+" "+f.Text)
+			parts = append(parts, phrase.Sprintf("%s %s", f.Name, f.Text))
 		}
 	}
 	switch {
@@ -126,7 +126,7 @@ func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) s
 	default:
 		parts = append(parts, "disable")
 	}
-	return strings.Join(parts, "; ")
+	return phrase.Join(parts, "; ")
 }
 
 func (a *API) describeAppliedPolicy(c manifest.PolicyChange, account loss.Account) string {

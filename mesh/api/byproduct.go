@@ -6,8 +6,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/coverage"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -16,17 +18,16 @@ import (
 
 // copyNote returns the note about a restored or moved-aside share. now is its present state, and shares are all that exist.
 func (a *API) copyNote(b policy.ByProduct, now control.Share, shares []control.Share) control.Condition {
-	const code = "share.by_product"
 	subject := now.Pool + ":" + now.Name
 	reason := apiview.SkipReason(b.Reason)
 	successor, hasSuccessor := findShare(shares, now.Pool, b.Share.Successor)
 	stranded := inventory.LeftBehind(now.Name, now.Nested, successor.Nested)
 	if !hasSuccessor || len(stranded) == 0 {
-		return apiview.Condition(code, subject, control.Note, append(hint.List{a.svc.View.KeepHint(b)}, a.deleteHint(now)...),
+		return apiview.Condition(warncode.ShareByProduct, phrase.Of(subject), append(hint.List{a.svc.View.KeepHint(b)}, a.deleteHint(now)...),
 			"%s is not replicated: %s.", now.Name, reason)
 	}
 	hints := append(apiview.MoveBackHints(now.Path, successor.Path, stranded...), a.svc.View.KeepHint(b))
-	return apiview.Condition(code, subject, control.Note, hints,
+	return apiview.Condition(warncode.ShareByProduct, phrase.Of(subject), hints,
 		"%s is not replicated: %s. It still has nested subvolumes that %s lacks: %s.", now.Name, reason, successor.Name, btrfs.Some(stranded))
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/convert"
 	"btrmesh/mesh/core/control"
@@ -26,13 +27,13 @@ func (a *API) ConvertFolder(ctx context.Context, req control.ConvertFolder) (con
 	default:
 		done.Plan = req.Would("turn %s into the share %s", r.Path, r.Name)
 		done.Plan.Facts = []control.Fact{
-			{Name: "files", Text: quantity.Count(r.Files, "file") + "; the conversion needs no space for their data"},
+			{Name: "files", Text: phrase.Sprintf("%s; the conversion needs no space for their data", quantity.Count(r.Files, "file"))},
 			{Name: "programs", Text: "those that keep one of its directories open must be restarted afterwards"},
 		}
 		if r.Outer != "" {
 			done.Plan.Facts = append(done.Plan.Facts,
-				control.Fact{Name: "copies", Text: "it becomes a part of " + r.Outer + "; " + a.describeFutureCopies(r)},
-				control.Fact{Name: "history", Text: "older snapshots of " + r.Outer + " keep its files, for a restore or a rollback of " + r.Outer},
+				control.Fact{Name: "copies", Text: phrase.Sprintf("it becomes a part of %s; %s", r.Outer, a.describeFutureCopies(r))},
+				control.Fact{Name: "history", Text: phrase.Sprintf("older snapshots of %s keep its files, for a restore or a rollback of %s", r.Outer, r.Outer)},
 			)
 		}
 	}

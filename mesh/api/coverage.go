@@ -10,12 +10,13 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/coverage"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/apiview"
-	"btrmesh/mesh/text/warning"
 )
 
 // coverageWarnings looks at the mounts again, and describes the findings that need a decision.
@@ -30,14 +31,6 @@ func (a *API) coverageWarnings(ctx context.Context, planned ...string) (warnings
 		}
 	}
 	return warnings
-}
-
-func appendWarnings(o *control.Operation, warnings []string) {
-	if len(warnings) == 0 {
-		return
-	}
-	o.WarningList = slices.Concat(o.WarningList, warnings)
-	o.Warning = strings.Join(o.WarningList, "; ")
 }
 
 // checkMounts describes the mounts that keep clients from seeing some shares, even if the owner has accepted them. It also
@@ -80,7 +73,7 @@ func (a *API) withMounts(ctx context.Context, o control.Operation, shares ...str
 		return o
 	}
 	warnings, hints := a.checkMounts(ctx, shares...)
-	appendWarnings(&o, warnings)
+	addWarnings(&o, hint.Sentences(phrase.Each(warnings)))
 	o.Next = hints
 	if o.Error != nil { // clients show only the error
 		o.Error.Hints = slices.Concat(o.Error.Hints, hints)
@@ -132,7 +125,6 @@ func (a *API) hasUncoveredFiles(old control.Share) bool {
 
 // uncopiedNotes returns the note about data outside the shares, once this appliance copies any or has a policy.
 func (a *API) uncopiedNotes(ctx context.Context, st control.Status, removedVaults []string, hasPolicy bool) ([]control.Condition, error) {
-	const code = "data.uncopied"
 	if !hasPolicy && !slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && !t.LocalOnly && !t.Relay }) {
 		return nil, nil
 	}
@@ -141,7 +133,7 @@ func (a *API) uncopiedNotes(ctx context.Context, st control.Status, removedVault
 		return nil, err
 	}
 	for _, c := range st.Warnings {
-		if c.Code == warning.CodeFolders {
+		if c.Code == warncode.PoolFolders {
 			pool, _ := a.Engine.Pools.Named(c.Subject)
 			found.Folders = slices.DeleteFunc(found.Folders, func(folder string) bool {
 				return path.Dir(folder) == pool.Path && !strings.HasPrefix(path.Base(folder), ".")
@@ -152,8 +144,8 @@ func (a *API) uncopiedNotes(ctx context.Context, st control.Status, removedVault
 	if text == "" {
 		return nil, nil
 	}
-	fix := hint.NoticeDismiss.For(code).Remark("if it needs no copy; otherwise move it into a share")
-	return []control.Condition{apiview.Condition(code, "", control.Note, hint.List{fix}, "%s.", text)}, nil
+	fix := hint.NoticeDismiss.For(warncode.DataUncopied).Remark("if it needs no copy; otherwise move it into a share")
+	return []control.Condition{apiview.Condition(warncode.DataUncopied, "", hint.List{fix}, "%s.", text)}, nil
 }
 
 // uncopiedBy describes the files that a policy cannot copy. disks are the mount points to which it copies.

@@ -5,11 +5,13 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/mesh/text/say"
 )
@@ -49,7 +51,7 @@ func (a *API) noPoolNotes(isNeeded bool) []control.Condition {
 	if len(hints) == 0 {
 		hints = hint.List{hint.PoolList.Intro("mount a btrfs file system that has a label, then")}
 	}
-	return []control.Condition{apiview.Condition(control.NoteNoPool, "", control.Note, hints,
+	return []control.Condition{apiview.Condition(warncode.PoolNone, "", hints,
 		"%s has no pool, so it finds no shares.", a.Name())}
 }
 
@@ -92,7 +94,7 @@ func unusedVaultNotes(st control.Status) (notes []control.Condition) {
 		isEmpty := func(v control.Vault) bool { return v.Pool == d.Pool && len(v.Shares) == 0 }
 		hasTask := slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.TargetPool == d.Pool })
 		if slices.ContainsFunc(st.Vaults, isEmpty) && !hasTask {
-			notes = append(notes, apiview.Condition("vault.unused", d.Pool, control.Note, say.ProtectHints([]control.Destination{d}),
+			notes = append(notes, apiview.Condition(warncode.VaultUnused, phrase.Of(d.Pool), say.ProtectHints([]control.Destination{d}),
 				"nothing is copied to vault %s.", d.To))
 		}
 	}
@@ -115,13 +117,11 @@ func (a *API) foreignVaults(ctx context.Context, destinations []control.Destinat
 	return dirs
 }
 
-const codeVaultFound = "vault.found"
-
 // foreignVaultNotes offers a recovery from the vaults that foreignVaults has found.
 func foreignVaultNotes(dirs []string) (notes []control.Condition) {
 	for _, dir := range dirs {
 		hints := hint.List{step.RecoverFrom(dir).Intro("if its appliance is lost")}
-		notes = append(notes, apiview.Condition(codeVaultFound, dir, control.Note, hints, "%s holds the vault of another appliance.", dir))
+		notes = append(notes, apiview.Condition(warncode.VaultFound, phrase.Of(dir), hints, "%s holds the vault of another appliance.", dir))
 	}
 	return notes
 }

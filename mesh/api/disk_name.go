@@ -5,9 +5,11 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -26,7 +28,7 @@ func (a *API) sameNameNote(v pools.View, u inventory.Usage) (control.Condition, 
 		return control.Condition{}, false
 	}
 	fix := hint.Say("to rotate them, give each its own mount point and its own line under [pools] in the configuration")
-	return apiview.Condition("disk.same_name", v.Name, control.Note, hint.List{fix},
+	return apiview.Condition(warncode.DiskSameName, phrase.Of(v.Name), hint.List{fix},
 		"another disk called %s has copies too, and the one at %s counts as its replacement.", v.Name, v.Path), true
 }
 

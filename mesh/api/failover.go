@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/failover"
-	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -39,7 +40,7 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 		return err
 	}
 	if req.As != "" && (kind != control.KindFailover || len(req.Shares) != 1) {
-		return problem.Usage("--as needs the failover of exactly one share.")
+		return problem.Usage("%s needs the failover of exactly one share.", phrase.Option("--as", "another name"))
 	}
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	source, shares, chosen, err := a.findTakenOver(ctx, req)
@@ -60,7 +61,7 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 	}
 	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
 		o.Peer = source.Name
-		o.PeerOffline = slices.ContainsFunc(result.Notices, func(n restore.Notice) bool { return n.Kind == restore.SourceOffline })
+		o.PeerOffline = slices.ContainsFunc(result.Notices, finding.Is[finding.SourceOffline])
 		if o.Error != nil {
 			o.Error = suggestTolerance(o.Error, again.With("--as", req.As), req.Tolerance)
 			return
@@ -114,7 +115,7 @@ func (a *API) checkForeign(r inventory.Replica) error {
 	if home := a.homeOf(r); home.ID != a.Me && !home.ID.IsZero() {
 		return nil
 	}
-	e := problem.Usage("%s is not the copy of another appliance's share, so there is nothing to take over.", r.Address)
+	e := problem.Usage("%s is not the copy of another appliance's share, so there is nothing to take over.", phrase.Replica(r.Address))
 	if r.Promoted != nil {
 		return e.Hint(hint.Protect.For(r.Pool.Name + ":" + r.Promoted.Share))
 	}
@@ -138,7 +139,7 @@ func (a *API) findSource(ctx context.Context, given string, shares []string) (st
 	case given != "":
 		return a.otherPeer(given)
 	}
-	e := problem.Usage("name the appliance that has the shares now with --from.")
+	e := problem.Usage("name the appliance that has the shares now%s.", phrase.ForTerminal(" with --from"))
 	for _, source := range sources {
 		e = e.Fact("%s has replicas here", source.Name)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
@@ -61,9 +62,9 @@ func (a *API) restoreFile(
 	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error {
 		b.Batch = batch
 		return b.Restore(ctx, req, func(r fileapi.FileRestore) error {
-			r.Warnings = slices.Concat(r.Warnings, a.mountsBelow(shell.UnescapePath(r.To)))
+			r.Warnings = slices.Concat(r.Warnings, phrase.Each(a.mountsBelow(shell.UnescapePath(r.To))))
 			if r.Done {
-				r.Warnings = append(r.Warnings, a.wrongMountsOf(ctx, shell.UnescapePath(r.To))...)
+				r.Warnings = append(r.Warnings, phrase.Each(a.wrongMountsOf(ctx, shell.UnescapePath(r.To)))...)
 				a.Log.Info("file restored", "to", r.To, "snapshot", r.Snapshot, "from", r.Locations, "warnings", r.Warnings)
 			}
 			return send(r)

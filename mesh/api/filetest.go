@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -31,7 +32,7 @@ func (a *API) TestRestore(ctx context.Context, req fileapi.TestRestore) (control
 	}
 	if req.DryRun {
 		would := fmt.Sprintf("restore %s from %s as %s", test.Path, test.Location, test.To)
-		return control.RestoreTest{RestoreTest: test, Plan: &control.Plan{Would: would}}, nil
+		return control.RestoreTest{RestoreTest: test, Plan: &control.Plan{Would: phrase.Of(would)}}, nil
 	}
 	a.Log.Info("restore tested", "to", test.To, "from", test.Location)
 	if unsettled != "" && unsettled != test.Path {

@@ -7,8 +7,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/apiview"
@@ -27,7 +29,7 @@ func (a *API) frozenNotes(ctx context.Context) []control.Condition {
 			if !a.enclosesReplicated(p.Name, s.Name) {
 				hints = a.thawAndDeleteHint(s)
 			}
-			notes = append(notes, apiview.Condition("share.by_product", p.Name+":"+s.Name, control.Note, hints,
+			notes = append(notes, apiview.Condition(warncode.ShareByProduct, phrase.Sprintf("%s:%s", p.Name, s.Name), hints,
 				"%s is read-only and is not replicated: %s.", s.Name, apiview.SkipReason(placement.MovedAside)))
 		}
 		return nil

@@ -104,7 +104,7 @@ func (a *API) needTCP(who string) error {
 
 // SwitchGateway turns this appliance's gateway on or off. Off closes the connections that it carries.
 func (a *API) SwitchGateway(_ context.Context, req control.SwitchGateway) (control.GatewayChange, error) {
-	if err := setting.CheckRate("--bwlimit", *cmp.Or(req.LimitBytesPerSecond, new(int64))); err != nil {
+	if err := setting.CheckRate(setting.LimitOption, *cmp.Or(req.LimitBytesPerSecond, new(int64))); err != nil {
 		return control.GatewayChange{}, err
 	}
 	if err := a.needTCP("a gateway"); err != nil && req.On {

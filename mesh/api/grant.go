@@ -59,7 +59,7 @@ func (a *API) grantee(given string, allMembers bool) (state.Peer, error) {
 	case !allMembers:
 		return a.otherPeer(given)
 	case given != "":
-		return state.Peer{}, problem.Usage("give either an appliance or --all-members.")
+		return state.Peer{}, problem.BadFlags("give either an appliance or --all-members.")
 	}
 	return state.Peer{Name: control.AllMembers}, nil
 }

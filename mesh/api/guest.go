@@ -82,7 +82,7 @@ func (a *API) HostVault(ctx context.Context, req control.HostVault) (control.Gue
 // LimitGuest changes the terms of a guest.
 func (a *API) LimitGuest(ctx context.Context, req control.LimitGuest) (control.GuestChange, error) {
 	if req.QuotaBytes == nil && req.MinKeepSeconds == nil {
-		return control.GuestChange{}, problem.Usage("give --quota, --min-keep or both.")
+		return control.GuestChange{}, problem.BadFlags("give --quota, --min-keep or both.")
 	}
 	g, err := a.svc.Hosting.Limit(ctx, req.Guest, hosting.Terms{QuotaBytes: req.QuotaBytes, MinKeepSeconds: req.MinKeepSeconds}, req.DryRun)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/failover"
 	"btrmesh/mesh/commands/revert"
@@ -21,11 +22,11 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 		return err
 	}
 	if req.To == "" {
-		return problem.Usage("name the appliance that takes over with --to.")
+		return problem.Usage("name the appliance that takes over%s.", phrase.ForTerminal(" with --to"))
 	}
 	to, pool, _ := strings.Cut(req.To, ":")
 	if pool != "" && req.ForGood {
-		return problem.Usage("--for-good takes an appliance without a pool.")
+		return problem.BadFlags("--for-good takes an appliance without a pool.")
 	}
 	target, err := a.otherPeer(to)
 	if err != nil {
@@ -47,7 +48,7 @@ func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, se
 
 func (a *API) undoHandover(ctx context.Context, req control.HandOverShares, send func(control.ShareOperation) error) error {
 	if req.ForGood {
-		return problem.Usage("--undo cannot be used with --for-good.")
+		return problem.BadFlags("--undo cannot be used with --for-good.")
 	}
 	if err := checkSelection(req.Shares, req.All || len(req.Shares) == 0); err != nil {
 		return err

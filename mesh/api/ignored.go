@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -127,15 +128,15 @@ func (a *API) previewIgnoredBy(ctx context.Context, c *policy.Change, set task.P
 }
 
 // appliedIgnoreCaveats returns the warnings about the patterns that one table of a manifest changes.
-func (a *API) appliedIgnoreCaveats(ctx context.Context, c manifest.Change, dry bool) (caveats []string) {
+func (a *API) appliedIgnoreCaveats(ctx context.Context, c manifest.Change, dry bool) (caveats []phrase.Text) {
 	affected, err := a.tasksWithNewPatterns(ctx, c, dry)
 	if err != nil { // in a dry run, a policy may depend on an earlier table
-		return []string{"the files that policy " + c.Policy.Name + " ignores were not counted: " + problem.AsError(err).Msg}
+		return []phrase.Text{phrase.Sprintf("the files that policy %s ignores were not counted: %s", c.Policy.Name, problem.AsError(err).Msg)}
 	}
 	for len(affected) > 0 { // exceptions have their own patterns
 		filter := affected[0].Filter()
 		hasFilter := func(t state.Task) bool { return t.Filter() == filter }
-		caveats = append(caveats, a.previewIgnored(ctx, seq.Filter(affected, hasFilter)...).caveats...)
+		caveats = append(caveats, phrase.Each(a.previewIgnored(ctx, seq.Filter(affected, hasFilter)...).caveats)...)
 		affected = slices.DeleteFunc(affected, hasFilter)
 	}
 	return caveats

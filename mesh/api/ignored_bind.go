@@ -2,10 +2,10 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/manifest"
@@ -14,7 +14,7 @@ import (
 )
 
 // bindIgnored binds the patterns of a request to their shares, and returns the caveats about their paths.
-func (a *API) bindIgnored(ctx context.Context, set *task.Patch) (caveats []string, _ error) {
+func (a *API) bindIgnored(ctx context.Context, set *task.Patch) (caveats []phrase.Text, _ error) {
 	set.IgnoreBindings = nil // only the daemon sets them
 	var findings []ignored.Finding
 	if set.Ignore != nil {
@@ -63,7 +63,7 @@ func (a *API) bindPatterns(ctx context.Context, text string) (ignored.Bound, err
 }
 
 // bindIgnoredOf is like bindIgnored for the settings of a new task.
-func (a *API) bindIgnoredOf(ctx context.Context, s *task.Settings) (caveats []string, _ error) {
+func (a *API) bindIgnoredOf(ctx context.Context, s *task.Settings) (caveats []phrase.Text, _ error) {
 	set := task.Patch{Ignore: &s.Ignore}
 	caveats, err := a.bindIgnored(ctx, &set)
 	if err != nil {
@@ -99,13 +99,13 @@ func (a *API) bindIgnoredIn(ctx context.Context, m *manifest.Manifest) error {
 			return manifest.At(t.line, err)
 		}
 		for _, caveat := range caveats {
-			m.Warnings = append(m.Warnings, fmt.Sprintf("line %d: %s", t.line, caveat))
+			m.Warnings = append(m.Warnings, phrase.Sprintf("line %d: %s", t.line, caveat))
 		}
 	}
 	return nil
 }
 
-func describeFinding(f ignored.Finding) string {
+func describeFinding(f ignored.Finding) phrase.Text {
 	others := shell.Plain(strings.Join(f.Others, ", "))
 	effect := "leaves out"
 	if ignore.RuleOf(f.Pattern).IsException {
@@ -114,17 +114,19 @@ func describeFinding(f ignored.Finding) string {
 	subject := "the pattern " + f.Pattern
 	switch f.Kind {
 	case ignored.Replaced:
-		return subject + " leads into a share, so it is stored as " + others + " and " + effect + " those files"
+		return phrase.Sprintf("%s leads into a share, so it is stored as %s and %s those files", subject, others, effect)
 	case ignored.Extended:
-		return subject + " begins with the name of a share, so " + others + " is added and " + effect + " those files"
+		return phrase.Sprintf("%s begins with the name of a share, so %s is added and %s those files", subject, others, effect)
 	case ignored.Widened:
-		return subject + " is stored as " + others + ", which keeps those files in every share"
+		return phrase.Sprintf("%s is stored as %s, which keeps those files in every share", subject, others)
 	case ignored.WholeShare:
-		return subject + " names a whole share and leaves nothing out; " + shell.Command("use --exclude %s instead", f.Others[0])
+		return phrase.Sprintf("%s names a whole share and leaves nothing out; %s instead",
+			subject, phrase.Option("use --exclude "+shell.Operand(f.Others[0]), "leave out the share"))
 	case ignored.LeadsElsewhere:
-		return subject + " passes a link or mount in a share, and does not apply behind it; for those files, write " + others
+		return phrase.Sprintf("%s passes a link or mount in a share, and does not apply behind it; for those files, write %s",
+			subject, others)
 	case ignored.Namesakes:
-		return subject + " keeps files only in its own share, and not in " + others
+		return phrase.Sprintf("%s keeps files only in its own share, and not in %s", subject, others)
 	}
-	return subject
+	return phrase.Of(subject)
 }

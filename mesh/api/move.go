@@ -10,15 +10,16 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/failover"
-	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/rollback"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
@@ -34,9 +35,9 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	modes := slices.DeleteFunc([]bool{req.To != "", req.BeforeAlarm, req.Undo, req.Resume}, func(set bool) bool { return !set })
 	switch {
 	case len(modes) != 1:
-		return problem.Usage("choose the state to return to with one of --to, --before-alarm, --undo and --resume.")
+		return problem.BadFlags("choose the state to return to with one of --to, --before-alarm, --undo and --resume.")
 	case req.Exact && req.To == "":
-		return problem.Usage("--exact needs --to.")
+		return problem.BadFlags("--exact needs --to.")
 	case len(req.Shares) == 0 && !req.BeforeAlarm:
 		return problem.Usage("name the shares or folders to roll back.")
 	}
@@ -55,19 +56,20 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, result revert.Changes) {
 		offerCasualties(o, result)
 		if warning := browse.FutureWarning(req.To, a.Now().In(a.Zone())); warning != "" {
-			o.Warnings = append(o.Warnings, warning)
+			o.Warnings = append(o.Warnings, hint.Say("%s", warning))
 		}
 		if o.Error != nil && o.Error.Code == problem.CodePartMissing {
-			o.Error.Facts = slices.DeleteFunc(slices.Clone(o.Error.Facts), func(fact string) bool { return fact == fail.LeavesPartsEmpty })
-			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
+			o.Error.Facts = slices.DeleteFunc(slices.Clone(o.Error.Facts), func(fact phrase.Text) bool { return fact == fail.LeavesPartsEmpty })
+			o.Error = o.Error.Fact("%s, those subvolumes stay as they are",
+				phrase.Option("with --allow-missing", "if you allow missing parts"))
 		}
 		changed := a.changedInPlace(ctx, o.Shares)
 		if len(changed) > 0 && !req.Undo && !req.Resume {
 			o.Next = append(o.Next, step.UndoRollback(changed...).Intro("to undo it"))
 		}
 		for _, n := range result.Notices {
-			if n.Kind == restore.EarlierRollback {
-				o.Next = append(o.Next, step.RollBack(n.Share, n.Snapshot).Intro("for the state before the first"))
+			if earlier, ok := n.Finding.(finding.EarlierRollback); ok {
+				o.Next = append(o.Next, step.RollBack(n.Share, earlier.Snapshot).Intro("for the state before the first"))
 			}
 		}
 		if req.BeforeAlarm && o.Error == nil {
@@ -133,7 +135,7 @@ func (a *API) explainForeignShare(ctx context.Context, name string, notFound err
 func checkSelection(shares []string, all bool) error {
 	switch {
 	case all == (len(shares) > 0):
-		return problem.Usage("either name the shares or give --all.")
+		return problem.BadFlags("either name the shares or give --all.")
 	case len(shares) > maxNamedShares:
 		return problem.Usage("at most %d shares can be named.", maxNamedShares)
 	}
@@ -164,7 +166,7 @@ func (a *API) doShareWork(
 		shown := describeShareOperation(status, result)
 		if !status.EndedAt.IsZero() {
 			warnings, hints := a.checkMounts(ctx, shareAddresses(shown.Shares)...)
-			shown.Warnings = append(shown.Warnings, warnings...)
+			shown.Warnings = append(shown.Warnings, hint.Sentences(phrase.Each(warnings))...)
 			complete(&shown, result)
 			shown.Next = append(hints, shown.Next...)
 		}
@@ -228,7 +230,7 @@ func withSearchSteps(ctx context.Context, show func(step string)) context.Contex
 }
 
 func describeShareOperation(status operation.Status, result revert.Changes) control.ShareOperation {
-	shown := control.ShareOperation{Operation: describeOperation(status), Warnings: describeNotices(result.Notices)}
+	shown := control.ShareOperation{Operation: describeOperation(status), Warnings: finding.Explain(result.Notices)}
 	shown.Restore = describePlan(result.Plan())
 	if status.Err == nil {
 		shown.Next = result.Next
@@ -244,7 +246,7 @@ func describeShareOperation(status operation.Status, result revert.Changes) cont
 		}
 		for _, notice := range c.Notices {
 			notice.Share = c.Share
-			change.Warnings = append(change.Warnings, describeNotice(notice))
+			change.Warnings = append(change.Warnings, finding.Explain([]finding.Notice{notice})...)
 		}
 		if f := c.Files; f != nil {
 			change.Files = &control.FileChanges{Restored: f.Restored, Replaced: f.Replaced, Removed: f.Removed, Bytes: f.Bytes}

@@ -8,6 +8,7 @@ import (
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/verify"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/text/apiview"
 )
@@ -60,7 +61,7 @@ func describeVerification(status operation.Status, result *verify.Result) contro
 	if status.Err == nil || result.Unmodified > 0 {
 		shown.Verified = apiview.Verification(*result)
 	}
-	setWarnings(&shown, result.Restore.Notices)
+	addWarnings(&shown, finding.Explain(result.Restore.Notices))
 	shown.Restore = describePlan(result.Restore.Plan)
 	return shown
 }
@@ -70,10 +71,10 @@ func describeOutcome(status operation.Status, result restore.Outcome) control.Op
 	shown.Snapshot = result.Snapshot
 	shown.Restore = describePlan(result.Plan)
 	shown.ReplicationWaits = result.HasUnwritablePlace()
-	setWarnings(&shown, result.Notices)
+	addWarnings(&shown, finding.Explain(result.Notices))
 	if shown.Error != nil { // clients show only the error
-		for _, warning := range describeNotices(result.Notices) {
-			shown.Error = shown.Error.Fact("warning: %s", warning)
+		for _, warning := range finding.Explain(result.Notices) {
+			shown.Error = shown.Error.Fact("warning: %s", warning.Sentence())
 		}
 	}
 	return shown

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
@@ -152,7 +153,7 @@ var codeCommands = map[certs.Purpose]string{
 // parseCode parses the code of an invite. Its errors never quote the code.
 func parseCode(purpose certs.Purpose, code string) (certs.Invite, error) {
 	if actual, isCode := certs.PurposeOf(code); isCode && actual != purpose {
-		return certs.Invite{}, problem.Usage("this code is for another command: btrmesh %s --at HOST.", codeCommands[actual])
+		return certs.Invite{}, problem.Usage("this code is for %s.", phrase.Option("another command: btrmesh "+codeCommands[actual]+" --at HOST", "another form"))
 	}
 	invite, err := certs.ParseInviteFor(purpose, code)
 	if err != nil {
@@ -214,7 +215,7 @@ const (
 // Discover lists the appliances that announce themselves on the local network.
 func (a *API) Discover(ctx context.Context, req control.DiscoverRequest) ([]control.Discovered, error) {
 	if req.TimeoutSeconds < 0 || req.TimeoutSeconds > maxDiscoverSeconds {
-		return nil, problem.Usage("--timeout must be at most %ds.", maxDiscoverSeconds)
+		return nil, problem.BadFlags("--timeout must be at most %ds.", maxDiscoverSeconds)
 	}
 	if req.TimeoutSeconds == 0 {
 		req.TimeoutSeconds = defaultDiscoverSeconds

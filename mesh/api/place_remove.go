@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/policy"
@@ -112,7 +113,7 @@ func (a *API) ForgetPool(ctx context.Context, req control.ForgetPool) (control.F
 	done.Plan = req.Would("forget pool %s, and archive %s", req.Pool, quantity.Count(int64(len(g.Archived)), "task"))
 	if req.DryRun && hasShares {
 		done.Plan.Facts = []control.Fact{
-			{Name: "shares", Text: btrfs.Some(done.Shares)},
+			{Name: "shares", Text: phrase.Of(btrfs.Some(done.Shares))},
 			{Name: "copies", Text: "they stay where they are, but recover restores these shares only if you name them"},
 		}
 	}
@@ -151,7 +152,7 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 	}
 	change := control.VaultChange{
 		Vault: all[i], Known: true, GivenUp: removal.shown, History: removal.history,
-		Warnings: []string{"afterwards, only the recovery sheet opens it"},
+		Warnings: []phrase.Text{"afterwards, only the recovery sheet opens it"},
 		Plan:     req.Would("forget vault %s and its recovery key; its files stay", req.Vault),
 	}
 	if !change.Vault.Confirmed {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
@@ -41,6 +42,6 @@ func (a *API) ReplacePlace(ctx context.Context, old, successor string, dry contr
 	}
 	return control.Protected{
 		PolicyChange: control.PolicyChange{Placed: a.showPlaced(swapped.Placed)},
-		Vaults:       vaults, OtherTasks: swapped.OtherTasks, OtherCopies: disks.others,
+		Vaults:       vaults, OtherTasks: swapped.OtherTasks, OtherCopies: phrase.Each(disks.others),
 	}, nil
 }

@@ -10,13 +10,14 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/warning"
 )
 
 // PlainFolders returns the paths of the folders that the notes of a status name as not being shares.
 func (a *API) PlainFolders(st control.Status) (paths []string) {
 	for _, p := range st.Pools {
-		isNote := func(c control.Condition) bool { return c.Code == warning.CodeFolders && c.Subject == p.Name }
+		isNote := func(c control.Condition) bool { return c.Code == warncode.PoolFolders && c.Subject == p.Name }
 		if !p.Self || !slices.ContainsFunc(st.Warnings, isNote) {
 			continue
 		}

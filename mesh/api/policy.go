@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/policy"
@@ -145,7 +146,7 @@ func (a *API) AddPolicy(ctx context.Context, req control.SetPolicy) (control.Pol
 		return control.PolicyChange{}, err
 	}
 	shown := a.showPolicyChange(ctx, change, req.Set, req.Would("add policy %s", change.Name))
-	shown.Caveats = append(bound, shown.Caveats...)
+	shown.Caveats = phrase.Strings(append(bound, phrase.Each(shown.Caveats)...))
 	return shown, nil
 }
 
@@ -168,14 +169,14 @@ func (a *API) EditPolicy(ctx context.Context, req control.SetPolicy) (control.Po
 		would = req.Would("leave policy %s as it is", change.Name)
 	}
 	shown := a.showPolicyChange(ctx, change, req.Set, would)
-	shown.Caveats = append(bound, shown.Caveats...)
+	shown.Caveats = phrase.Strings(append(bound, phrase.Each(shown.Caveats)...))
 	return shown, nil
 }
 
 // AddRecursive adds the policy that replicates a share with its nested subvolumes to one target.
 func (a *API) AddRecursive(ctx context.Context, req control.AddTask) (control.PolicyChange, error) {
 	if req.LocalOnly {
-		return control.PolicyChange{}, problem.Usage("--recursive needs a target.")
+		return control.PolicyChange{}, problem.BadFlags("--recursive needs a target.")
 	}
 	pool, share, err := a.FindShare(ctx, req.Share)
 	if err != nil {
@@ -275,7 +276,7 @@ func (a *API) successorIn(req control.DrainAppliance, drained state.Peer) (state
 		return state.Peer{}, nil
 	}
 	if req.Undo {
-		return state.Peer{}, problem.Usage("--to and --undo cannot be used together.")
+		return state.Peer{}, problem.BadFlags("--to and --undo cannot be used together.")
 	}
 	successor, err := a.otherPeer(req.To)
 	switch {

@@ -10,9 +10,11 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/facts/sharetree"
@@ -53,7 +55,7 @@ func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Pa
 	leftOut := a.previewIgnoredBy(ctx, &c, set)
 	shown := control.PolicyChange{
 		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Placed: a.showPlaced(c.Placed),
-		Archived: c.Archived, Plan: dryRun, Caveats: append(unmetWarnings(c), leftOut.caveats...),
+		Archived: c.Archived, Plan: dryRun, Caveats: phrase.Strings(append(unmetWarnings(c), phrase.Each(leftOut.caveats)...)),
 		Ignored: leftOut.files, History: a.svc.View.History(c.Loss),
 	}
 	a.addLoads(&shown, c)
@@ -114,10 +116,10 @@ func (a *API) untrustedNotes() ([]control.Condition, error) {
 		name := a.Peers.NameOf(m.ID)
 		switch standing := standings[m.ID]; {
 		case len(standing.Waiting) > 0 && standing.Trust == state.TrustUndecided:
-			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Degraded, hint.List{fix},
+			notes = append(notes, apiview.Condition(warncode.PolicyUntrusted, phrase.Of(name), hint.List{fix},
 				"%s cannot resume after the recovery: %s.", btrfs.Some(standing.Waiting), problem))
 		case slices.Contains(couldHold, m.ID):
-			notes = append(notes, apiview.Condition("policy.untrusted", name, control.Note, hint.List{fix},
+			notes = append(notes, apiview.ConditionAt(control.Note, warncode.PolicyUntrusted, phrase.Of(name), hint.List{fix},
 				"a copy cannot be placed: %s.", problem))
 		}
 	}
@@ -137,7 +139,7 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 			notes = append(notes, a.copyNote(b, now, shares))
 		case !hasContainerNote[pool]:
 			hasContainerNote[pool] = true
-			notes = append(notes, apiview.Condition("share.transient", pool, control.Note, hint.List{a.svc.View.KeepHint(b)},
+			notes = append(notes, apiview.Condition(warncode.ShareTransient, phrase.Of(pool), hint.List{a.svc.View.KeepHint(b)},
 				"container subvolumes such as %s are not replicated. Use the container tool to delete those that you do not need.", name))
 		}
 	}

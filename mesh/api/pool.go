@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -42,7 +43,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 	a.Engine.Pools.Decide() // label and mode changes trigger no notification
 	for _, v := range a.Engine.Pools.Last() {
 		if v.State == pools.LeftOut {
-			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Path, Reason: v.Problem, Hint: hint.First(v.Hints...)})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Path, Reason: phrase.Of(v.Problem), Hint: hint.First(v.Hints...)})
 			continue
 		}
 		var replicas []receive.Replica
@@ -97,7 +98,7 @@ func (a *API) localShares(ctx context.Context) ([]control.Share, error) {
 	shares := a.sharesWith(ctx, tasks)
 	for _, v := range a.Engine.Pools.List() {
 		if len(shares) == 0 && v.IsOpen() && !v.There.Top {
-			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Name, Reason: v.PartlyMounted()})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Name, Reason: phrase.Of(v.PartlyMounted())})
 		}
 	}
 	return shares, nil
@@ -133,7 +134,7 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 		return errors.Join(err, unread)
 	})
 	for _, gap := range gaps {
-		problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: phrase.Of(gap.Reason)})
 	}
 	return list
 }
@@ -204,34 +205,34 @@ func (a *API) describeAdoption(pool pools.View, adoption pooladmin.Adoption) con
 }
 
 func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []control.Fact {
-	facts := []control.Fact{{Name: "disk", Text: a.describeDisk(adoption.Disk)}}
+	facts := []control.Fact{{Name: "disk", Text: phrase.Of(a.describeDisk(adoption.Disk))}}
 	if pool.UUID != adoption.Disk.UUID {
 		replaced := fmt.Sprintf("%s, which would no longer be pool %s", pool.UUID, pool.Name)
-		facts = append(facts, control.Fact{Name: "instead of", Text: replaced})
+		facts = append(facts, control.Fact{Name: "instead of", Text: phrase.Of(replaced)})
 	}
 	outline := sharetree.InPool(adoption.Tasks, func(t state.Task) string { return t.Share })
 	for i, t := range adoption.Tasks {
-		text := fmt.Sprintf("%s would send from it; to restore %s from %s, run: %s", t.Name, t.Share, a.Peers.NameOf(t.Target),
-			hint.Restore.For(t.Name).With("--as", t.Share))
+		text := phrase.Sprintf("%s would send from it%s", t.Name,
+			hint.Restore.For(t.Name).With("--as", t.Share).After("; to restore "+t.Share+" from "+a.Peers.NameOf(t.Target)+", run: "))
 		if outline.Of(i).Parent() != nil {
-			text = fmt.Sprintf("%s would send from it; %s is restored with the share that contains it", t.Name, t.Share)
+			text = phrase.Sprintf("%s would send from it; %s is restored with the share that contains it", t.Name, t.Share)
 		}
 		facts = append(facts, control.Fact{Name: "task", Text: text})
 	}
 	if len(adoption.Tasks) > 0 {
 		facts = append(facts,
-			control.Fact{Name: "next", Text: step.Recover().Intro("to restore all shares").String()},
-			control.Fact{Name: "or", Text: step.AdoptCopies(pool.Name).Intro("if you have copied them to this disk").String()})
+			control.HintFact("next", step.Recover().Intro("to restore all shares")),
+			control.HintFact("or", step.AdoptCopies(pool.Name).Intro("if you have copied them to this disk")))
 	}
 	for _, t := range adoption.Inbound {
-		facts = append(facts, control.Fact{Name: "task", Text: t.Name + " would send all data to it again"})
+		facts = append(facts, control.Fact{Name: "task", Text: phrase.Sprintf("%s would send all data to it again", t.Name)})
 	}
 	for _, g := range adoption.Grants {
 		text := a.Peers.NameOf(g.Peer) + " keeps its access and will send all data again"
 		if g.IsForAll() {
 			text = "all members keep their access and will send all data again"
 		}
-		facts = append(facts, control.Fact{Name: "grant", Text: text})
+		facts = append(facts, control.Fact{Name: "grant", Text: phrase.Of(text)})
 	}
 	return facts
 }

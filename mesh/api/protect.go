@@ -5,9 +5,9 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/policy"
@@ -71,7 +71,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	shown := control.Protected{
 		PolicyChange: a.showProtected(ctx, done, req.Set), Created: done.Created, OfCopies: done.OfCopies, Vaults: vaults,
 	}
-	shown.Caveats = append(bound, shown.Caveats...)
+	shown.Caveats = phrase.Strings(append(bound, phrase.Each(shown.Caveats)...))
 	for _, t := range done.Unmet.OtherTasks {
 		shown.OtherTasks = append(shown.OtherTasks, t.Name)
 	}
@@ -80,12 +80,12 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 			shown.UnconfirmedVaults = append(shown.UnconfirmedVaults, v.Name())
 		}
 	}
-	shown.Uncopied = a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs))
+	shown.Uncopied = phrase.Each(a.uncopiedBy(ctx, shown.Policy, seq.Filter(req.To, filepath.IsAbs)))
 	shown.Uncopied = append(shown.Uncopied, asSentences(a.noPoolNotes(true))...)
 	for _, v := range a.blockingPools() {
-		shown.Uncopied = append(shown.Uncopied, v.Problem+"; "+hint.Status.Intro("for the next step").String())
+		shown.Uncopied = append(shown.Uncopied, phrase.Sprintf("%s%s", v.Problem, hint.Status.After("; for the next step: ")))
 	}
-	shown.OtherCopies = slices.Concat(disks.others, asSentences(sameNames))
+	shown.OtherCopies = slices.Concat(phrase.Each(disks.others), asSentences(sameNames))
 	hasOtherHistory := func(d policy.Deviation) bool { return d.KeepTarget != done.Settings.KeepTarget }
 	if (!done.OfCopies || done.Created) && !slices.ContainsFunc(done.Deviations, hasOtherHistory) {
 		shown.HistorySeconds = a.historySeconds(done.Settings)
@@ -126,9 +126,9 @@ func (a *API) showProtected(ctx context.Context, done policy.Protected, set task
 }
 
 // asSentences joins the text of each note to its first hint.
-func asSentences(notes []control.Condition) (sentences []string) {
+func asSentences(notes []control.Condition) (sentences []phrase.Text) {
 	for _, note := range notes {
-		sentences = append(sentences, strings.TrimSuffix(note.Text, ".")+"; "+note.Hints[0].String())
+		sentences = append(sentences, note.Text.Clause()+note.Hints[0].After("; "))
 	}
 	return sentences
 }
@@ -204,5 +204,5 @@ func explainProtect(err error) error {
 			e = e.Hint(hint.TaskEdit.For(s.PoolName + ":" + s.Name).WithFlags(flags...))
 		}
 	}
-	return e.Fact("to change the policy for all its shares, add --policy %s", shared.Policy.Name)
+	return e.Fact("to change the policy for all its shares, %s %s", phrase.Option("add --policy", "edit the policy"), shared.Policy.Name)
 }

@@ -14,6 +14,7 @@ import (
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/blockdev"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -72,7 +73,7 @@ func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, er
 			found.vaults = append(found.vaults, vault)
 		}
 		found.targets = append(found.targets, state.PolicyTarget{Appliance: a.Me, Pool: pool})
-		found.others = append(found.others, a.otherCopies(ctx, disk)...)
+		found.others = append(found.others, phrase.Strings(a.otherCopies(ctx, disk))...)
 	}
 	return found, nil
 }
@@ -192,9 +193,9 @@ func (a *API) freeVaultDirectory(disk namedDisk) string {
 }
 
 // otherCopies says whose copies a disk has besides those of this appliance.
-func (a *API) otherCopies(ctx context.Context, disk namedDisk) (sentences []string) {
+func (a *API) otherCopies(ctx context.Context, disk namedDisk) (sentences []phrase.Text) {
 	for _, v := range disk.foreignVaults() {
-		sentences = append(sentences, fmt.Sprintf("%s holds a vault that this appliance does not know, which stays as it is; %s",
+		sentences = append(sentences, phrase.Sprintf("%s holds a vault that this appliance does not know, which stays as it is; %s",
 			v.Dir, step.RecoverFrom(v.Dir).Intro("to get its shares back")))
 	}
 	if disk.contents.Pool == nil {
@@ -202,14 +203,15 @@ func (a *API) otherCopies(ctx context.Context, disk namedDisk) (sentences []stri
 	}
 	owners, err := stall.Do(ctx, a.Engine.Pools.Mounts.At(disk.path), func() ([]ondisk.Owner, error) { return disk.contents.Pool.Owners(ctx) })
 	if err != nil {
-		return append(sentences, fmt.Sprintf("the copies that %s has already were not listed: %v", disk.path, err))
+		return append(sentences, phrase.Sprintf("the copies that %s has already were not listed: %v", disk.path, err))
 	}
 	for _, o := range seq.Filter(owners, func(o ondisk.Owner) bool { return o.ID != a.Me && len(o.Shares) > 0 }) {
-		text := fmt.Sprintf("%s also has copies of %s from %s (%s), which stay", disk.path, btrfs.Some(o.Shares), o.Name, o.ID.Short())
+		text := phrase.Sprintf("%s also has copies of %s from %s (%s), which stay",
+			disk.path, shell.Plain(btrfs.Some(o.Shares)), shell.Plain(o.Name), o.ID.Short())
 		if !a.Members.Has(o.ID) {
-			text += "; " + step.RecoverFrom(disk.path).Intro("if that appliance is lost").String()
+			text += step.RecoverFrom(disk.path).After("; if that appliance is lost: ")
 		}
-		sentences = append(sentences, shell.Plain(text))
+		sentences = append(sentences, text)
 	}
 	return sentences
 }

@@ -8,10 +8,13 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/recovery"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/say"
@@ -55,7 +58,7 @@ func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recover
 
 // describeRecoveryGap adds the ways past the lock of a vault, if one causes the gap.
 func (a *API) describeRecoveryGap(gap model.Gap) problem.Silence {
-	silence := problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason}
+	silence := problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: phrase.Of(gap.Reason)}
 	name, isVault := model.VaultOf(gap.Pool)
 	v := a.svc.Vaults.Named(name)
 	if !isVault || v == nil || gap.Appliance != a.Name() {
@@ -87,16 +90,16 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		silence := a.describeRecoveryGap(gap)
 		problem.NoteSilence(ctx, silence)
 		shown.Gaps = append(shown.Gaps, silence)
-		place := gap.Appliance + say.Prefixed(":", gap.Pool)
-		warning := place + " was not searched, and may have other or newer copies: " + gap.Reason
+		place := phrase.Place(gap.Appliance, gap.Pool)
+		warning := hint.Say("%s was not searched, and may have other or newer copies: %s", place, gap.Reason)
 		if gap.Partial {
-			warning = gap.Describe(place)
+			warning = hint.Say("%s%s", place, gap.Describe(""))
 		}
 		shown.Warnings = append(shown.Warnings, warning)
 	}
-	shown.Warnings = append(shown.Warnings, describeNotices(plan.Notices)...)
+	shown.Warnings = append(shown.Warnings, finding.Explain(plan.Notices)...)
 	for _, sentence := range asSentences(a.doubledVaultNotes(plan.Policies, nil)) {
-		shown.Warnings = append(shown.Warnings, "after the recovery, "+sentence)
+		shown.Warnings = append(shown.Warnings, hint.Say("after the recovery, %s", sentence))
 	}
 	for _, s := range plan.Shares {
 		share := control.RecoveredShare{
@@ -121,9 +124,9 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 }
 
 // describeProblem says why a share cannot be recovered. It names no files, because read-only clients see the plan.
-func describeProblem(trouble error) string {
+func describeProblem(trouble error) phrase.Text {
 	if e := problem.AsError(trouble); e.Code == problem.CodeSnapshotDamaged {
-		return strings.TrimSuffix(e.Msg, ".") + "; --skip-damaged restores the readable files and lists the rest"
+		return e.Msg.Clause() + "; " + phrase.Option("--skip-damaged", "skipping damaged files") + " restores the readable files and lists the rest"
 	}
 	return restore.Reason(trouble)
 }
@@ -173,13 +176,13 @@ func (a *API) TestRecovery(ctx context.Context, req control.Recover, send func(c
 	}
 	return o.Follow(ctx, func(status operation.Status, result recovery.Rehearsal) error {
 		shown := control.RecoveryTest{Operation: describeOperation(status)}
-		setWarnings(&shown.Operation, result.Notices)
+		addWarnings(&shown.Operation, finding.Explain(result.Notices))
 		if !status.EndedAt.IsZero() {
-			appendWarnings(&shown.Operation, a.coverageWarnings(ctx))
+			addWarnings(&shown.Operation, hint.Sentences(phrase.Each(a.coverageWarnings(ctx))))
 		}
 		for _, p := range result.Places {
 			shown.Places = append(shown.Places, control.TestedPlace{
-				Place: p.Place, Restore: describePlan(p.Plan), Warnings: describeNotices(p.Notices), Failures: p.Failures,
+				Place: p.Place, Restore: describePlan(p.Plan), Warnings: finding.Explain(p.Notices), Failures: p.Failures,
 			})
 		}
 		return send(shown)

@@ -91,7 +91,7 @@ func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (s
 	case 0:
 		return lost, problem.Errorf(problem.CodeReplicaNotFound, "%s has no replica from %.80q that it could pass on, and sends it none.", a.Name(), given).
 			Fact("run this on an appliance that exchanged copies with it; if the successor is not paired yet, omit its name").
-			Fact("%s", step.RecoverFromAny().Intro("if the copies are in a vault, run on the successor instead")).
+			Hint(step.RecoverFromAny().ForOthers().Intro("if the copies are in a vault, run on the successor instead")).
 			Hint(hint.ReplicaList)
 	case 1:
 		return lost, nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
@@ -84,12 +85,12 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 		LastCopy: loss.IsLastCopy, LeftOutElsewhere: loss.LeftOutElsewhere.String(),
 	}
 	done.History = a.svc.View.History(account)
-	done.Plan = req.Would("delete %s with %s", r.Address, quantity.Count(done.Snapshots, "snapshot"))
+	done.Plan = req.Would("delete %s with %s", phrase.Replica(r.Address), quantity.Count(done.Snapshots, "snapshot"))
 	if req.DryRun && loss.IsLastCopy {
 		done.Plan.Facts = []control.Fact{{Name: "warning", Text: "this may be the last copy: neither the share nor another copy was found"}}
 	}
 	if warning := say.OnlyBackupOfIgnored(done); req.DryRun && warning != "" {
-		done.Plan.Facts = append(done.Plan.Facts, control.Fact{Name: "warning", Text: warning})
+		done.Plan.Facts = append(done.Plan.Facts, control.Fact{Name: "warning", Text: phrase.Of(warning)})
 	}
 	if req.DryRun {
 		done.Plan.Facts = append(done.Plan.Facts, a.style().DeletedHistory(done.History)...)

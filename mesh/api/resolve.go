@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -103,7 +104,7 @@ func (a *API) explainMissingReplica(replica string, notFound error) error {
 	for _, v := range a.Engine.Pools.List() {
 		if v.There.IsForeign(a.Engine.Pools.Me) {
 			notFound = problem.AsError(notFound).
-				Fact("pool %s belongs to another appliance; add --from-disk %s to read it", v.Name, shell.Operand(v.Path)).
+				Fact("pool %s belongs to another appliance%s", v.Name, phrase.ForTerminal("; add --from-disk "+shell.Operand(v.Path)+" to read it")).
 				Hint(v.ListFromDisk())
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/snapshots"
@@ -37,7 +38,7 @@ func describePlan(plan restore.Plan) *control.RestorePlan {
 		shown.Space = append(shown.Space, control.RestoreSpace{Pool: s.Pool, NeedBytes: s.Need, FreeBytes: s.Free})
 	}
 	for _, gap := range plan.Gaps {
-		shown.Gaps = append(shown.Gaps, problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+		shown.Gaps = append(shown.Gaps, problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: phrase.Of(gap.Reason)})
 	}
 	return &shown
 }
@@ -61,9 +62,9 @@ func (a *API) RestoreShare(ctx context.Context, req control.RestoreShare, send f
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	switch {
 	case req.Test == (req.As != ""):
-		return problem.Usage("either name the new share with --as, or give --test.")
+		return problem.Usage("%s.", phrase.Option("either name the new share with --as, or give --test", "give the new share a name"))
 	case req.Test && (req.DryRun || req.SkipDamaged):
-		return problem.Usage("--test excludes --dry-run and --skip-damaged.")
+		return problem.BadFlags("--test excludes --dry-run and --skip-damaged.")
 	}
 	which, err := a.selectorOf(req.At)
 	if err != nil {

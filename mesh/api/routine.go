@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/snapshots"
@@ -97,7 +98,8 @@ func (a *API) declareRoutines(ctx context.Context, inv *inventory.Inventory, req
 		}
 		if len(declared) == before {
 			return nil, problem.Usage("%s has had no recent mass change whose size could count as normal.", name).
-				Fact("answer with --routine when the next one raises the alarm")
+				Fact("%s when the next one raises the alarm",
+					phrase.Option("answer with --routine", "choose “This is normal for this share”"))
 		}
 	}
 	if req.DryRun {

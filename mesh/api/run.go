@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/cluster/contact"
@@ -33,7 +34,7 @@ func (a *API) RunAt(task string, number uint64) (control.Run, error) {
 	}
 	return control.Run{
 		Record: control.Record{Task: task, Number: number}, Side: control.SendSide, Result: control.ResultRunning,
-		Reason: a.Steps.Get(task).Reason,
+		Reason: phrase.Of(a.Steps.Get(task).Reason),
 	}, err
 }
 
@@ -94,7 +95,7 @@ func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(co
 // History lists outgoing and incoming runs, newest first. With req.All it covers the whole mesh.
 func (a *API) History(ctx context.Context, req control.HistoryRequest) ([]control.Run, error) {
 	if req.Send && req.Receive {
-		return nil, problem.Usage("--send and --receive cannot be used together.")
+		return nil, problem.BadFlags("--send and --receive cannot be used together.")
 	}
 	list, err := a.localHistory(req)
 	if err != nil {

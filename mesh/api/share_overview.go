@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -55,7 +56,7 @@ func (a *API) ShareOverviews(ctx context.Context, _ control.None) ([]control.Sha
 		sent.Tasks = append(sent.Tasks, t)
 	}
 	for _, gap := range a.Engine.Pools.Each(ctx, func(p *pools.Pool) error { return a.addPoolOverviews(ctx, all, p) }) {
-		problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: phrase.Of(gap.Reason)})
 	}
 	assessed := health.AssessTree(tree, a.Now())
 	a.addProtections(all, append(assessed, health.PausedShares(tree, assessed, a.Now())...))

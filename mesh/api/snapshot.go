@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
@@ -149,7 +150,7 @@ func (a *API) UnpinSnapshot(ctx context.Context, req control.UnpinSnapshot) (con
 		return control.SnapshotChange{}, err
 	}
 	shown := a.svc.View.UnpinChange(subject.Name, change)
-	shown.Plan = req.Would("unpin snapshot %s of %s", change.Snapshots[0], subject.Name)
+	shown.Plan = req.Would("unpin snapshot %s of %s", phrase.Snapshot(change.Snapshots[0]), subject.Name)
 	return shown, nil
 }
 

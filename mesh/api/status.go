@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/text/apiview"
@@ -221,7 +222,7 @@ func (a *API) verdict(checked warning.Result, st control.Status, shares []contro
 		v.Text = "no share is being replicated; the earlier copies are kept"
 	}
 	v = a.svc.View.WithPaused(v, assessed, checked.Paused)
-	isHandedOver := func(c control.Condition) bool { return c.Code == warning.CodeHandedOver }
+	isHandedOver := func(c control.Condition) bool { return c.Code == warncode.ShareHandedOver }
 	if len(assessed) == 0 && slices.ContainsFunc(checked.Conditions, isHandedOver) {
 		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
 	}

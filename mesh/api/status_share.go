@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
@@ -51,7 +52,7 @@ func (a *API) subjectOfStatus(ctx context.Context, st control.Status, req contro
 	}
 	e := problem.Errorf(problem.CodeApplianceNotFound, "there is no share or appliance %q.", req.Appliance)
 	if near := problem.Nearest(req.Appliance, names); near != "" {
-		e.Msg += " Did you mean " + near + "?"
+		e.Msg += phrase.Sprintf(" Did you mean %s?", near)
 	}
 	return nil, e.Hint(hint.ShareList.Switch("--all")).Hint(hint.ApplianceList)
 }
@@ -157,7 +158,7 @@ func (a *API) describeShare(ctx context.Context, share control.ShareStatus, part
 	for _, subject := range subjects {
 		listing, err := a.svc.Snapshots.History(ctx, subject)
 		if err != nil {
-			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: share.Pool, Reason: err.Error()})
+			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: share.Pool, Reason: phrase.Cause(err)})
 			continue
 		}
 		history = append(history, a.svc.View.Snapshots(noteGaps(ctx, listing))...)

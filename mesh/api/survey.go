@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
@@ -130,7 +131,7 @@ func queryMember[T any](ctx context.Context, a *API, m certs.Member, req places.
 		a.Log.Debug("member query failed", "peer", m.Name, "section", req.Section, "err", err)
 	}
 	last := a.Memory.get(memoryKey{m.ID, req.Section})
-	problem.NoteSilence(ctx, problem.Silence{Appliance: m.Name, Reason: why, AsOf: last.at})
+	problem.NoteSilence(ctx, problem.Silence{Appliance: m.Name, Reason: phrase.Of(why), AsOf: last.at})
 	items, _ = last.items.([]T) // a section always has the same item type
 	return items, last.at
 }
@@ -167,7 +168,7 @@ func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req places.R
 // noteGaps returns the items of a listing, and records its gaps for the head of the response.
 func noteGaps[T any](ctx context.Context, listing model.Listing[T]) []T {
 	for _, gap := range listing.Gaps {
-		problem.NoteSilence(ctx, problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+		problem.NoteSilence(ctx, problem.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: phrase.Of(gap.Reason)})
 	}
 	return listing.Items
 }

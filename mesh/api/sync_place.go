@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -84,7 +85,7 @@ func (a *API) placeAt(ctx context.Context, path string) (string, error) {
 }
 
 func errNothingSent(place string) error {
-	return problem.Errorf(problem.CodeTaskNotFound, "no enabled task sends copies to %s.", place).
+	return problem.Errorf(problem.CodeTaskNotFound, "no enabled task sends copies to %s.", phrase.PlaceAt(place)).
 		Hint(hint.TaskList).Hint(hint.Protect.With("--to", place).Intro("to start"))
 }
 

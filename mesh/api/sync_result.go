@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/contact"
@@ -194,7 +195,10 @@ const maxSyncHints = 4
 
 // syncError names each place and cause once, with the shares that it affects. It returns nil if nothing failed.
 func syncError(copies []control.SyncCopy) *problem.Error {
-	type cause struct{ place, text string }
+	type cause struct {
+		place string
+		text  phrase.Text
+	}
 	failed := seq.Filter(copies, failsSync)
 	if len(failed) == 0 {
 		return nil
@@ -212,9 +216,9 @@ func syncError(copies []control.SyncCopy) *problem.Error {
 	}
 	e := problem.Errorf(problem.CodeSyncIncomplete, "not everything was copied.")
 	for _, key := range causes {
-		subject := btrfs.Some(shares[key])
+		subject := phrase.Of(btrfs.Some(shares[key]))
 		if key.place != "" {
-			subject += " → " + key.place
+			subject += phrase.Sprintf(" → %s", phrase.PlaceAt(key.place))
 		}
 		e = e.Fact("%s: %s", subject, key.text)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/stall"
@@ -77,7 +78,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	}
 	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
 	change.History = a.svc.View.History(edited.Loss)
-	change.Caveats = append(unmetByTask(t, patch.Apply(control.TaskSettings{})), bound...)
+	change.Caveats = phrase.Strings(append(unmetByTask(t, patch.Apply(control.TaskSettings{})), bound...))
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
 		change.Plan.Facts = editFacts(edited, change.History.Pruning())
@@ -97,7 +98,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 func editFacts(edited tasks.Edited, prunes *control.Pruning) []control.Fact {
 	facts := apiview.SettingChanges(edited.Old, edited.Task.Settings)
 	if prunes != nil {
-		facts = append(facts, control.Fact{Name: "snapshots", Text: say.Pruning(*prunes)})
+		facts = append(facts, control.Fact{Name: "snapshots", Text: phrase.Of(say.Pruning(*prunes))})
 	}
 	return facts
 }

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -43,7 +44,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	change.Caveats = append(bound, change.Caveats...)
+	change.Caveats = phrase.Strings(append(bound, phrase.Each(change.Caveats)...))
 	return a.withPlaced(change, placed, ends.Target.Name), nil
 }
 
@@ -76,16 +77,16 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 	}
 	caveats := unmetByTask(added.Task, req.TaskSettings)
 	if added.Shortens != "" {
-		caveats = append(caveats, fmt.Sprintf("the existing copy has kept %s. From now on, it keeps only %s",
+		caveats = append(caveats, phrase.Sprintf("the existing copy has kept %s. From now on, it keeps only %s",
 			added.Shortens, added.Task.KeepTarget))
 	}
 	if req.DryRun {
 		would := a.previewTask(added, ends)
-		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), nil
+		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: phrase.Strings(caveats)}, added.Task), nil
 	}
 	change := control.TaskChange{
-		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings, Resumed: added.Resumed,
-		Caveats: caveats,
+		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: phrase.Each(added.Warnings), Resumed: added.Resumed,
+		Caveats: phrase.Strings(caveats),
 	}
 	for _, part := range added.Parts {
 		change.Nested = append(change.Nested, a.svc.View.Task(part))
@@ -96,7 +97,7 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 	if ends.Target.Draining && ends.From.IsZero() {
 		keep := hint.ApplianceDrain.For(ends.Target.Name).Switch("--undo")
 		change.Warnings = append(change.Warnings,
-			fmt.Sprintf("%s is being drained, so this task will be replaced and archived. To keep it: %s", ends.Target.Name, keep))
+			phrase.Sprintf("%s is being drained, so this task will be replaced and archived%s", ends.Target.Name, keep.After(". To keep it: ")))
 	}
 	return a.withIgnored(ctx, change, added.Task), nil
 }
@@ -115,9 +116,9 @@ func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
 	first := added.First
 	remote := added.TargetPool
 	if t.LocalOnly {
-		would := &control.Plan{Would: "add task " + t.Name}
+		would := &control.Plan{Would: phrase.Sprintf("add task %s", t.Name)}
 		for _, s := range seq.Filter(setting.All, func(s setting.Setting) bool { return s.Local }) {
-			would.Facts = append(would.Facts, control.Fact{Name: s.Name, Text: s.Show(t.Settings, quantity.IEC)})
+			would.Facts = append(would.Facts, control.Fact{Name: s.Name, Text: phrase.Of(s.Show(t.Settings, quantity.IEC))})
 		}
 		return would
 	}
@@ -133,7 +134,7 @@ func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
 	if ends.Share.Referenced >= 0 {
 		preview.ReferencedBytes = &ends.Share.Referenced
 	}
-	would := &control.Plan{Would: "add task " + t.Name, Task: &preview, Actions: []control.Action{
+	would := &control.Plan{Would: phrase.Sprintf("add task %s", t.Name), Task: &preview, Actions: []control.Action{
 		{Do: control.ActionCreate, Kind: "snapshot", Subject: fmt.Sprintf("%s on %s", t.Share, a.Name())},
 		{
 			Do: control.ActionFull, Kind: "replica",

@@ -1,11 +1,10 @@
 package api
 
 import (
-	"fmt"
-
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/state"
@@ -13,22 +12,23 @@ import (
 )
 
 // unmetWarnings describes c.Unmet.
-func unmetWarnings(c policy.Change) (warnings []string) {
+func unmetWarnings(c policy.Change) (warnings []phrase.Text) {
 	for _, other := range c.Unmet.OtherPolicies {
-		warning := fmt.Sprintf("this applies to policy %s, and leaves policy %s as it is", c.Name, other.Name)
+		warning := phrase.Sprintf("this applies to policy %s, and leaves policy %s as it is", c.Name, other.Name)
 		if len(other.Shares) == 0 { // protect would extend any other to all shares
-			warning += shell.Command(". To change that one, use --policy %s", other.Name)
+			warning += phrase.ForTerminal(". To change that one, use --policy " + shell.Operand(other.Name))
 		}
 		warnings = append(warnings, warning)
 	}
 	if len(c.Unmet.OwnTasks) > 0 {
-		warnings = append(warnings, "these tasks keep their own settings until you edit them: "+btrfs.Some(c.Unmet.OwnTasks))
+		warnings = append(warnings, phrase.Sprintf("these tasks keep their own settings until you edit them: %s", btrfs.Some(c.Unmet.OwnTasks)))
 	}
 	if len(c.Unmet.OtherTasks) > 0 {
 		warnings = append(warnings, otherTasksWarning(c.Unmet.OtherTasks))
 	}
 	if c.Unmet.ReplaceAfter {
-		warnings = append(warnings, "--replace-after has no effect, because the policy names its places")
+		warnings = append(warnings,
+			phrase.Option("--replace-after", "the time until a place is replaced")+" has no effect, because the policy names its places")
 	}
 	if c.Unmet.DeltaOff {
 		warnings = append(warnings, noDeltaInVault)
@@ -36,21 +36,21 @@ func unmetWarnings(c policy.Change) (warnings []string) {
 	return warnings
 }
 
-const noDeltaInVault = "--delta has no effect on a vault, which always stores only the changed data"
+var noDeltaInVault = phrase.Option("--delta", "sending only changed blocks") + " has no effect on a vault, which always stores only the changed data"
 
 // unmetByTask returns warnings about the requested settings that t cannot use.
-func unmetByTask(t state.Task, requested task.Settings) []string {
+func unmetByTask(t state.Task, requested task.Settings) []phrase.Text {
 	if t.Phase == task.Archived {
-		return []string{t.Name + " is archived, so its settings have no effect"}
+		return []phrase.Text{phrase.Sprintf("%s is archived, so its settings have no effect", t.Name)}
 	}
 	if requested.Delta == task.DeltaOff && model.IsVault(t.TargetPool) {
-		return []string{noDeltaInVault}
+		return []phrase.Text{noDeltaInVault}
 	}
 	return nil
 }
 
 // otherTasksWarning names the command that changes the first of some copies that a policy counts, but does not maintain.
-func otherTasksWarning(others []state.Task) string {
+func otherTasksWarning(others []state.Task) phrase.Text {
 	var names []string
 	for _, t := range others {
 		names = append(names, t.Name)
@@ -59,5 +59,6 @@ func otherTasksWarning(others []state.Task) string {
 	if others[0].Policy != "" {
 		command = hint.PolicyEdit.For(others[0].Policy)
 	}
-	return "the policy does not maintain " + btrfs.Some(names) + "; give your options to \"" + command.String() + "\" instead"
+	return phrase.Sprintf("the policy does not maintain %s; %s instead",
+		btrfs.Some(names), phrase.Option(`give your options to "`+command.String()+`"`, "change their settings"))
 }

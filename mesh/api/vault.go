@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -94,12 +95,13 @@ func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.Vault
 	change := control.VaultChange{
 		Vault:   control.Vault{Name: added.Name, Location: string(resolved.Location), Shares: append([]string{}, added.Shares...)},
 		Created: added.Created, Known: added.Known || added.Replaced, PreviousOwner: added.PreviousOwner, LastWrittenAt: added.LastWritten,
-		TakeoverPending: added.IsTakeoverPending, Warnings: addWarnings(added), Plan: req.Would("%s", describeAddition(added, resolved)),
+		TakeoverPending: added.IsTakeoverPending, Warnings: warningsOfAdding(added), Plan: req.Would("%s", describeAddition(added, resolved)),
 	}
 	change.Vault.Parts = sharetree.OfNames(added.Shares).Nested()
 	if added.Foreign > 0 && !req.MustExist { // a recovery says so in its plan
 		change.Warnings = append(change.Warnings,
-			"it has "+quantity.Count(int64(added.Foreign), "snapshot")+" of other programs, which btrmesh neither restores nor deletes")
+			phrase.Sprintf("it has %s of other programs, which btrmesh neither restores nor deletes",
+				quantity.Count(int64(added.Foreign), "snapshot")))
 	}
 	if req.DryRun {
 		return change, nil
@@ -152,10 +154,10 @@ func (a *API) vaultRequest(ctx context.Context, req control.AddVault) (resolved 
 	}
 	if req.AsOf != "" {
 		if resolved.AsOf, err = parse.Moment(req.AsOf, a.Now().In(a.Zone())); err != nil {
-			return vaultpool.Request{}, problem.Usage("--as-of: %v.", err)
+			return vaultpool.Request{}, problem.Usage("%s: %v.", phrase.Option("--as-of", "the time"), err)
 		}
 		if resolved.AsOf.After(a.Now().AddDate(0, 0, 1)) { // a date stands for the end of its day
-			return vaultpool.Request{}, problem.Usage("--as-of lies in the future. Name a time before the attack.")
+			return vaultpool.Request{}, problem.Usage("%s lies in the future. Name a time before the attack.", phrase.Option("--as-of", "that"))
 		}
 	}
 	return resolved, nil
@@ -166,7 +168,7 @@ func parseVaultLocation(req control.AddVault) (vaultpool.Location, *certs.Invite
 	_, isCode := certs.PurposeOf(req.Location)
 	switch {
 	case !isCode && req.At != "":
-		return "", nil, problem.Usage("--at goes only with the code from a friend.")
+		return "", nil, problem.BadFlags("--at goes only with the code from a friend.")
 	case !isCode:
 		location, err := vaultpool.ParseAddress(req.Location, req.Credentials)
 		return location, nil, err
@@ -176,7 +178,8 @@ func parseVaultLocation(req control.AddVault) (vaultpool.Location, *certs.Invite
 		return "", nil, err
 	}
 	if req.At == "" {
-		return "", nil, problem.Usage("a code needs --at HOST: the address of your friend's appliance, or of its gateway.")
+		return "", nil, problem.Usage("a code needs %sthe address of your friend's appliance, or of its gateway.",
+			phrase.ForTerminal("--at HOST: "))
 	}
 	location, err := vaultpool.FriendLocation(invite, req.At)
 	return location, &invite, err
@@ -199,9 +202,9 @@ func describeAddition(added vaultjobs.Added, req vaultpool.Request) string {
 	return text
 }
 
-func addWarnings(added vaultjobs.Added) (warnings []string) {
+func warningsOfAdding(added vaultjobs.Added) (warnings []phrase.Text) {
 	if added.TakenName != "" {
-		warnings = append(warnings, "the name "+added.TakenName+" is in use here, so this vault is called "+added.Name)
+		warnings = append(warnings, phrase.Sprintf("the name %s is in use here, so this vault is called %s", added.TakenName, added.Name))
 	}
 	if added.Replaced {
 		warnings = append(warnings, "your friend's appliance no longer has the snapshots that this vault had, so the shares are copied again; "+
@@ -223,7 +226,7 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 	}
 	if added.Vault != nil && added.ManifestErr == nil {
 		for _, c := range apiview.BucketConditions(added.Vault) {
-			warnings = append(warnings, strings.TrimSuffix(c.Text, "."))
+			warnings = append(warnings, c.Text.Clause())
 		}
 	}
 	if added.ManifestErr != nil {
@@ -231,10 +234,11 @@ func addWarnings(added vaultjobs.Added) (warnings []string) {
 		if added.Vault.State().Inherited.IsUnread {
 			limit = "the vault cannot be used yet: "
 		}
-		warnings = append(warnings, limit+strings.TrimSuffix(added.ManifestErr.Error(), "."))
+		warnings = append(warnings, phrase.Sprintf("%s%s", limit, strings.TrimSuffix(added.ManifestErr.Error(), ".")))
 	}
 	if added.IsTakeoverPending {
-		warnings = append(warnings, "until it can be written, "+added.PreviousOwner+" does not notice the takeover; shut it down if it still runs")
+		warnings = append(warnings, phrase.Sprintf("until it can be written, %s does not notice the takeover; shut it down if it still runs",
+			added.PreviousOwner))
 	}
 	return warnings
 }
@@ -298,7 +302,7 @@ func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *problem.Error
 		e = e.Fact("this check found nothing new")
 	}
 	for _, s := range c.Damaged[:min(len(c.Damaged), maxListed)] {
-		e = e.Fact("damaged: snapshot %s of %s@%s:%s", s.Name, s.Share, a.Name(), v.PoolName())
+		e = e.Fact("damaged: snapshot %s of %s@%s", phrase.Snapshot(s.Name), s.Share, phrase.Place(a.Name(), v.PoolName()))
 	}
 	if len(c.Damaged) > maxListed {
 		e = e.Fact("and %d more", len(c.Damaged)-maxListed)

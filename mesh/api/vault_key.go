@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -79,12 +80,13 @@ func (a *API) RekeyVault(ctx context.Context, req control.RekeyVault) (control.V
 		return control.VaultChange{}, err
 	}
 	change := control.VaultChange{
-		Known: true, Unchanged: result.Unchanged, Warnings: []string{say.RekeyLimits},
+		Known: true, Unchanged: result.Unchanged, Warnings: []phrase.Text{say.RekeyLimits},
 		Plan: req.Would("replace the recovery key of vault %s", v.Name()),
 	}
 	if result.OtherKeys > 0 {
 		change.Warnings = append(change.Warnings,
-			"the vault keeps "+quantity.Count(int64(result.OtherKeys), "other key")+"; see restic key list, and restic key remove")
+			phrase.Sprintf("the vault keeps %s; see restic key list, and restic key remove",
+				quantity.Count(int64(result.OtherKeys), "other key")))
 	}
 	if !req.DryRun {
 		change.Sheet = new(a.sheetOf(result.Vault))

@@ -6,8 +6,10 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state"
@@ -22,7 +24,7 @@ func (a *API) leftVaultNotes(ctx context.Context, offered []string) (notes []con
 			continue
 		}
 		hints := hint.List{step.RecoverFrom(dir).Intro("if it is from an earlier installation of this appliance")}
-		notes = append(notes, apiview.Condition(codeVaultFound, dir, control.Note, hints,
+		notes = append(notes, apiview.Condition(warncode.VaultFound, phrase.Of(dir), hints,
 			"%s holds another vault, which restores do not search.", dir))
 	}
 	return notes
@@ -46,7 +48,7 @@ func (a *API) doubledVaultNotes(policies []state.Policy, tasks []state.Task) (no
 			}
 		}
 		fix = fix.With("--remove-to", other.Name()).Introf("to continue only %s and keep both histories", recovered.Name())
-		notes = append(notes, apiview.Condition("vault.doubled", p.Name, control.Note, hint.List{fix},
+		notes = append(notes, apiview.Condition(warncode.VaultDoubled, phrase.Of(p.Name), hint.List{fix},
 			"shares of policy %s are stored twice on one disk, in the vaults %s and %s.", p.Name, recovered.Name(), other.Name()))
 	}
 	return notes

@@ -10,7 +10,9 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -62,7 +64,7 @@ func (a *API) removedVaultNotes(ctx context.Context) (notes []control.Condition,
 	for _, disk := range a.svc.VaultJobs.LocalDisks() {
 		for _, v := range a.svc.VaultJobs.InspectOnce(ctx, disk).Vaults {
 			if name := removed.nameOf(v); name != "" {
-				notes = append(notes, apiview.Condition("vault.removed", v.Dir, control.Note, hint.List{hint.VaultAddAgain.For(name, v.Dir)},
+				notes = append(notes, apiview.Condition(warncode.VaultRemoved, phrase.Of(v.Dir), hint.List{hint.VaultAddAgain.For(name, v.Dir)},
 					"%s holds a vault that you have removed.", v.Dir))
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/vault/repo"
 )
@@ -22,8 +23,9 @@ func (a *API) UnlockVault(ctx context.Context, req control.UnlockVault) (control
 	change := control.VaultChange{Known: true, Unchanged: len(result.Removed) == 0}
 	change.Plan = req.Would("remove %s from vault %s", a.describeLocks(result.Removed), v.Name())
 	if len(result.Kept) > 0 {
-		change.Warnings = []string{"the vault keeps " + a.describeLocks(result.Kept) + ", because only btrmesh stops when its lock is removed; " +
-			"if that program has ended, wait up to 30 minutes or run restic unlock --remove-all"}
+		change.Warnings = []phrase.Text{phrase.Sprintf("the vault keeps %s, because only btrmesh stops when its lock is removed; "+
+			"if that program has ended, wait up to 30 minutes%s",
+			a.describeLocks(result.Kept), phrase.ForTerminal(" or run restic unlock --remove-all"))}
 	}
 	change.Vault, err = a.showVault(v)
 	return change, err

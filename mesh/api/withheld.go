@@ -6,7 +6,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/apiview"
 )
@@ -33,7 +35,7 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 	}
 	if len(system) > 0 {
 		fix := hint.PolicyShow.For(system[0].Policy).Remark("lists them; protect takes one by its name")
-		notes = append(notes, apiview.Condition("share.system", system[0].Share.PoolName, control.Note, hint.List{fix},
+		notes = append(notes, apiview.Condition(warncode.ShareSystem, phrase.Of(system[0].Share.PoolName), hint.List{fix},
 			"the subvolumes of the operating system are left out: %s.", btrfs.Some(names)))
 	}
 	return notes
@@ -41,17 +43,16 @@ func (a *API) withheldNotes() (notes []control.Condition) {
 
 // newPoolNote offers to protect a disk that has appeared since the owner protected all shares.
 func newPoolNote(pool string, shares []string) control.Condition {
-	const code = "pool.unprotected"
 	hints := hint.List{
 		hint.Protect.With("--share", placement.WholePool(pool)).Remark("copies its shares, also later ones"),
-		hint.NoticeDismiss.For(code, pool).Remark("if it needs no copy"),
+		hint.NoticeDismiss.For(warncode.PoolUnprotected, pool).Remark("if it needs no copy"),
 	}
-	return apiview.Condition(code, pool, control.Note, hints, "pool %s is new, and its shares are not copied: %s.", pool, btrfs.Some(shares))
+	return apiview.Condition(warncode.PoolUnprotected, phrase.Of(pool), hints, "pool %s is new, and its shares are not copied: %s.", pool, btrfs.Some(shares))
 }
 
 func rockstorReplicaNote(s placement.Share) control.Condition {
 	subject := s.PoolName + ":" + s.Name
 	fix := hint.Protect.For(subject).Remark("if that replication has ended and you use the share")
-	return apiview.Condition("share.rockstor_replica", subject, control.Note, hint.List{fix},
+	return apiview.Condition(warncode.ShareRockstorReplica, phrase.Of(subject), hint.List{fix},
 		"%s is left out: %s.", s.Name, apiview.SkipReason(placement.RockstorReplica))
 }

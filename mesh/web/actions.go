@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -205,9 +206,9 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 // param returns a parameter from the path, the form or the query.
 func param(r *http.Request, name string) string { return cmp.Or(r.PathValue(name), r.FormValue(name)) }
 
-func factLines(facts []control.Fact) (list []string) {
+func factLines(facts []control.Fact) (list []phrase.Text) {
 	for _, f := range facts {
-		list = append(list, f.Name+": "+f.Text)
+		list = append(list, phrase.Sprintf("%s: %s", f.Name, f.Text))
 	}
 	return list
 }

@@ -160,7 +160,7 @@ func (l locale) subjectName(o control.Operation) string {
 	if model.IsVault(o.Subject) {
 		return poolPhrase(o.Subject)
 	}
-	return l.plain(o.Subject)
+	return l.names.Replica(o.Subject)
 }
 
 // AmountAfter returns the text that follows the step of an operation. A step that moves no data has none.

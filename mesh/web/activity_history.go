@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/sharecount"
 )
 
@@ -16,11 +18,12 @@ const batchGap = 45 * time.Second
 
 // happening is one line of the history.
 type happening struct {
-	At         time.Time
-	Tone       tone
-	Icon       string
-	Text, Note string
-	URL        string // may be empty
+	At   time.Time
+	Tone tone
+	Icon string
+	Text phrase.Text
+	Note string
+	URL  string // may be empty
 }
 
 // runBatch is runs that ended together in the same way, newest first.
@@ -53,9 +56,10 @@ func (l locale) happenings(self string, runs []control.Run, isCut bool, events [
 // batchRuns groups the finished runs that copied something or failed to. Repeated failures form one batch.
 func batchRuns(self string, runs []control.Run) (batches []runBatch) {
 	type outcome struct {
-		side, reason string
-		result       control.Result
-		isLocalOnly  bool
+		side        string
+		reason      phrase.Text
+		result      control.Result
+		isLocalOnly bool
 	}
 	open := map[outcome]int{}
 	for _, r := range slices.SortedStableFunc(slices.Values(runs), func(a, b control.Run) int { return b.Ended.Compare(a.Ended) }) {
@@ -98,16 +102,16 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 	}
 	newest := b[0]
 	wholes := sharecount.Leading(slices.Collect(maps.Values(subvolumes)), sharecount.OfRun)
-	shares := l.plain(wholes[0].Share) // a relay or a recovery sends a replica, and has its address
+	shares := l.names.Replica(wholes[0].Share) // a relay or a recovery sends a replica, and has its address
 	if len(wholes) > 1 {
 		shares = l.Count(int64(len(wholes)), "share")
 	}
 	places := someNames(slices.Sorted(maps.Keys(peers)))
-	h := happening{At: newest.Ended, Text: runSentence(newest, shares, places), Note: l.describeAmounts(bytes, len(wholes) > 1), URL: "/send"}
+	h := happening{At: newest.Ended, Text: phrase.Of(runSentence(newest, shares, places)), Note: l.describeAmounts(bytes, len(wholes) > 1), URL: "/send"}
 	h.Tone = activityStanding(control.State(newest.Result)).Tone
 	h.Icon = h.Tone.Icon()
 	if newest.Result != control.ResultOK {
-		h.Note = sentence(newest.Reason)
+		h.Note = sentence(l.plain(newest.Reason))
 		if n := attempts[newest.Task]; n > 1 {
 			h.Note += " (" + l.Count(n, "attempt") + ")"
 		}
@@ -163,29 +167,29 @@ func (l locale) describeAmounts(bytes map[string]int64, hasSeveral bool) string 
 
 // describeEvent words the events that an owner would look for among the runs.
 func (l locale) describeEvent(e control.Event) (happening, bool) {
-	notable := func(t tone, icon, text string) (happening, bool) {
+	notable := func(t tone, icon string, text phrase.Text) (happening, bool) {
 		return happening{At: e.Time, Tone: t, Icon: icon, Text: text}, true
 	}
 	replica, share := l.CopyName(e.Fields["replica"]), e.Fields["share"]
 	switch e.Type {
 	case "replica.verified":
-		return notable(good, "shield", "Verified the copy "+replica)
-	case "replica.damaged":
-		return notable(bad, "alert", "Found damage in the copy "+replica)
+		return notable(good, "shield", phrase.Sprintf("Verified the copy %s", phrase.Replica(replica)))
+	case warncode.ReplicaDamaged:
+		return notable(bad, "alert", phrase.Sprintf("Found damage in the copy %s", phrase.Replica(replica)))
 	case "replica.repaired":
-		return notable(good, "shield", "Repaired the copy "+replica)
+		return notable(good, "shield", phrase.Sprintf("Repaired the copy %s", phrase.Replica(replica)))
 	case "replica.deleted":
-		return notable(idle, "trash", "Deleted the copy "+replica)
+		return notable(idle, "trash", phrase.Sprintf("Deleted the copy %s", phrase.Replica(replica)))
 	case "replica.restored":
-		return notable(idle, "back", "Restored "+replica+" as "+share)
+		return notable(idle, "back", phrase.Sprintf("Restored %s as %s", phrase.Replica(replica), share))
 	case "replica.promoted":
-		return notable(idle, "swap", "Made "+share+" a live share here")
+		return notable(idle, "swap", phrase.Sprintf("Made %s a live share here", share))
 	case "share.reverted":
-		return notable(idle, "back", "Restored "+share+" in place")
+		return notable(idle, "back", phrase.Sprintf("Restored %s in place", share))
 	case "appliance.paired":
-		return notable(idle, "nas", "Paired with "+cmp.Or(e.Fields["name"], e.Fields["peer"]))
-	case "appliance.removed":
-		return notable(idle, "nas", "Removed the appliance "+e.Fields["peer"])
+		return notable(idle, "nas", phrase.Sprintf("Paired with %s", cmp.Or(e.Fields["name"], e.Fields["peer"])))
+	case warncode.ApplianceRemoved:
+		return notable(idle, "nas", phrase.Sprintf("Removed the appliance %s", e.Fields["peer"]))
 	}
 	return happening{}, false
 }

@@ -2,9 +2,9 @@ package web
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -17,13 +17,13 @@ func (s *Server) deleteReplica(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
-	intro := []string{fmt.Sprintf("This permanently deletes %s from %s. The newest is from %s.",
+	intro := []phrase.Text{phrase.Sprintf("This permanently deletes %s from %s. The newest is from %s.",
 		quantity.Count(would.Snapshots, "restore point"), poolPhrase(would.Pool), s.locale().When(would.TakenAt))}
 	if would.LastCopy {
 		intro = append(intro, "Warning: neither the share nor another copy that is as new was found.")
 	}
 	if warning := say.OnlyBackupOfIgnored(would); warning != "" {
-		intro = append(intro, "Warning: "+warning+".")
+		intro = append(intro, phrase.Sprintf("Warning: %s.", warning))
 	}
 	intro = append(intro, s.locale().lostHistory(would.History)...)
 	name := s.locale().CopyName(address)
@@ -32,7 +32,7 @@ func (s *Server) deleteReplica(r *http.Request) (*form.Form, error) {
 		Fields: []*form.Field{form.Confirmation(address)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.DeleteReplica(ctx, control.DeleteReplica{Replica: address})
-			return form.Outcome{Notice: "Deleted " + name, Next: "/receive"}, err
+			return form.Outcome{Notice: phrase.Sprintf("Deleted %s", name), Next: "/receive"}, err
 		},
 	}, nil
 }

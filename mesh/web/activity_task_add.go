@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -59,7 +60,7 @@ func (s *Server) addLocalTask(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.Intro = []string{"Local restore points undo mistakes, but they are lost with the pool. They are not a backup."}
+	f.Intro = []phrase.Text{"Local restore points undo mistakes, but they are lost with the pool. They are not a backup."}
 	return f, nil
 }
 
@@ -112,7 +113,7 @@ func (s *Server) createTask(ctx context.Context, n *newTask) (form.Outcome, erro
 	if err != nil {
 		return form.Outcome{}, err
 	}
-	return form.Outcome{Notice: "Added task " + change.Task.Name, Details: change.Warnings, Next: taskURL(change.Task.Name)}, nil
+	return form.Outcome{Notice: phrase.Sprintf("Added task %s", change.Task.Name), Details: change.Warnings, Next: taskURL(change.Task.Name)}, nil
 }
 
 // describePlan returns the facts of a dry run and the error that the real request would return.
@@ -148,18 +149,18 @@ func (l locale) describeNewTask(t control.TaskPreview) []control.Fact {
 		place = poolPhrase(t.TargetPool) + size(", %s free", t.FreeBytes)
 	}
 	facts := []control.Fact{
-		{Name: "share", Text: t.Share + " in pool " + t.Pool + size(", %s", t.ReferencedBytes)},
-		{Name: "place", Text: place},
-		{Name: "schedule", Text: l.Every(t.TaskSettings)},
+		{Name: "share", Text: phrase.Sprintf("%s in pool %s%s", t.Share, t.Pool, size(", %s", t.ReferencedBytes))},
+		{Name: "place", Text: phrase.Of(place)},
+		{Name: "schedule", Text: phrase.Of(l.Every(t.TaskSettings))},
 	}
 	if t.LimitBytesPerSecond > 0 {
-		facts = append(facts, control.Fact{Name: "speed", Text: "at most " + l.Rate(float64(t.LimitBytesPerSecond))})
+		facts = append(facts, control.Fact{Name: "speed", Text: phrase.Sprintf("at most %s", l.Rate(float64(t.LimitBytesPerSecond)))})
 	}
 	if t.Window != "" {
-		facts = append(facts, control.Fact{Name: "time window", Text: t.Window})
+		facts = append(facts, control.Fact{Name: "time window", Text: phrase.Of(t.Window)})
 	}
 	if t.Base != "" {
-		facts = append(facts, control.Fact{Name: "builds on", Text: t.Base + ", which another tool has copied"})
+		facts = append(facts, control.Fact{Name: "builds on", Text: phrase.Sprintf("%s, which another tool has copied", t.Base)})
 	}
 	if t.FirstKind == "" {
 		return facts
@@ -169,7 +170,7 @@ func (l locale) describeNewTask(t control.TaskPreview) []control.Fact {
 		first = "the whole share"
 	}
 	first += size(", about %s", t.EstimateBytes) + say.Prefixed(", starts ", t.Starts)
-	return append(facts, control.Fact{Name: "first copy", Text: first})
+	return append(facts, control.Fact{Name: "first copy", Text: phrase.Of(first)})
 }
 
 // shareOptions lists the local shares and, if withReplicas is set, the replicas that can be forwarded.

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -42,7 +43,7 @@ func (s *Server) runTask(r *http.Request) (*form.Form, error) {
 
 func (s *Server) runFull(r *http.Request) (*form.Form, error) {
 	f := form.OneButton("Send in full", s.API.RunTask, control.RunTask{Task: param(r, "task"), Full: true})
-	f.Intro = []string{"This sends the whole share again. The target needs space for another complete copy."}
+	f.Intro = []phrase.Text{"This sends the whole share again. The target needs space for another complete copy."}
 	return f, nil
 }
 
@@ -68,7 +69,7 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form.Form, error)
 	}
 	return &form.Form{
 		Title: "Settings of " + t.Name, Button: "Save", Edits: true, Fields: settings.choices(l),
-		Intro: []string{"These settings apply only to " + l.taskScope(t) + "."},
+		Intro: []phrase.Text{phrase.Sprintf("These settings apply only to %s.", l.taskScope(t))},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
 			if change.Unchanged {
@@ -80,13 +81,13 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form.Form, error)
 				facts = l.retentionFacts(settings.settings(), t.LocalOnly)
 			}
 			if wanted := settings.settings(); wanted.KeepTarget != t.KeepTarget {
-				facts = append(facts, control.Fact{Name: "kept in each copy", Text: l.outlook(wanted.KeepTarget, wanted)})
+				facts = append(facts, control.Fact{Name: "kept in each copy", Text: phrase.Of(l.outlook(wanted.KeepTarget, wanted))})
 			}
 			return append(facts, leftOut...), err
 		},
-		Warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]phrase.Text, error) {
 			change, err := edit(ctx, dryRun)
-			return s.locale().pruningWarnings(change.History.Pruning()), err
+			return phrase.Each(s.locale().pruningWarnings(change.History.Pruning())), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := edit(ctx, control.Dry{})
@@ -116,7 +117,7 @@ func (s *Server) renameTask(_ context.Context, t control.Task) (*form.Form, erro
 		}},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RenameTask(ctx, req)
-			return form.Outcome{Notice: "Renamed " + t.Name + " to " + req.Name, Next: taskURL(req.Name)}, err
+			return form.Outcome{Notice: phrase.Sprintf("Renamed %s to %s", t.Name, req.Name), Next: taskURL(req.Name)}, err
 		},
 	}, nil
 }
@@ -134,7 +135,7 @@ func (s *Server) archiveTask(r *http.Request) (*form.Form, error) {
 		intro = "The task stops and is hidden. Its history, restore points and copy are kept. Enable it to bring it back."
 	}
 	return &form.Form{
-		Title: "Archive " + strings.Join(names, " and ") + "?", Button: "Archive", Intro: []string{intro},
+		Title: "Archive " + strings.Join(names, " and ") + "?", Button: "Archive", Intro: []phrase.Text{phrase.Of(intro)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			for _, name := range names {
 				if _, err := s.API.ArchiveTask(ctx, control.TaskRequest{Task: name}); err != nil {
@@ -149,9 +150,9 @@ func (s *Server) archiveTask(r *http.Request) (*form.Form, error) {
 func (s *Server) releaseTask(_ context.Context, t control.Task) (*form.Form, error) {
 	f := form.OneButton("Delete local restore points", s.API.DisableTask, control.DisableTask{Task: t.Name, Release: true})
 	f.Title, f.Danger, f.Fields = "Disable "+t.Name+" and delete its local restore points?", true, []*form.Field{form.Confirmation(t.Name)}
-	f.Intro = []string{"The copy is not changed. If you enable the task again, it sends the whole share."}
+	f.Intro = []phrase.Text{"The copy is not changed. If you enable the task again, it sends the whole share."}
 	if t.LocalOnly {
-		f.Intro = []string{"This task makes no copy, so its restore points are lost."}
+		f.Intro = []phrase.Text{"This task makes no copy, so its restore points are lost."}
 	}
 	return f, nil
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -98,7 +99,7 @@ func (e *settingsEditor) read(in setting.Input, f *form.Field, what, text string
 // withoutFlag replaces the name of a command-line flag in an error.
 func withoutFlag(err error, flag, what string) error {
 	e := *problem.AsError(err)
-	e.Msg = strings.Replace(e.Msg, "--"+flag, what, 1)
+	e.Msg = phrase.Of(strings.Replace(e.Msg.String(), "--"+flag, what, 1))
 	return &e
 }
 
@@ -130,9 +131,9 @@ func describeSettings(settings task.Settings, localOnly bool) (facts []control.F
 	for _, f := range e.fields {
 		switch {
 		case f.Kind == form.KeepField:
-			facts = append(facts, control.Fact{Name: f.Label, Text: form.DescribeKeep(f.Value)})
+			facts = append(facts, control.Fact{Name: f.Label, Text: phrase.Of(form.DescribeKeep(f.Value))})
 		case !slices.Contains(e.schedules, f):
-			facts = append(facts, control.Fact{Name: f.Label, Text: strings.ReplaceAll(f.Value, ",", ", ")})
+			facts = append(facts, control.Fact{Name: f.Label, Text: phrase.Of(strings.ReplaceAll(f.Value, ",", ", "))})
 		}
 	}
 	return append(facts, ignoreFacts(settings)...)

@@ -24,14 +24,14 @@ func (locale) RunMark(r control.Run) template.HTML {
 }
 
 // plainReason shortens the reason of a task that waits for its turn, which names the tasks ahead of it.
-func plainReason(t control.Task) string {
+func (l locale) plainReason(t control.Task) string {
 	if t.QueuePosition > 0 {
 		return humanize.Ordinal(t.QueuePosition) + " in line"
 	}
 	if t.Enabled && t.ShowsHealth() {
-		return sentence(t.Health.Text)
+		return sentence(l.plain(t.Health.Text))
 	}
-	return sentence(t.Reason)
+	return sentence(l.plain(t.Reason))
 }
 
 // TaskNote explains the state of a task, and says when it runs next.
@@ -39,7 +39,7 @@ func (l locale) TaskNote(t control.Task) string {
 	if t.Progress != nil {
 		return l.RunAdvance(*t.Progress)
 	}
-	reason := strings.TrimSpace(plainReason(t))
+	reason := strings.TrimSpace(l.plainReason(t))
 	hasNoPlan := t.NextAt.IsZero() || !t.Enabled || t.State == control.StatePaused
 	switch {
 	case hasNoPlan || t.ReasonHasNextAt:
@@ -53,7 +53,7 @@ func (l locale) TaskNote(t control.Task) string {
 // RunAdvance says how far an active run has come.
 func (l locale) RunAdvance(r control.Run) string {
 	if r.Reason != "" {
-		return sentence(r.Reason)
+		return sentence(l.plain(r.Reason))
 	}
 	text := l.Amount(r.AppliedBytes)
 	if r.EstimateBytes > 0 {
@@ -78,7 +78,7 @@ func (l locale) RunNote(r control.Run) string {
 	}
 	var notes []string
 	if r.Reason != "" {
-		notes = append(notes, sentence(r.Reason))
+		notes = append(notes, sentence(l.plain(r.Reason)))
 	}
 	if r.Result == control.ResultOK && r.Kind == control.ActionFull {
 		notes = append(notes, "The whole share")

@@ -134,8 +134,8 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (form.Outcome, 
 		if err == nil || !js.isStopping() {
 			js.forget(j.ID)
 		}
-		if warning := j.Operation().Warning; warning != "" {
-			out.Details = append(out.Details, "Warning: "+warning)
+		for _, warning := range j.Operation().WarningList {
+			out.Hints = append(out.Hints, warning.Intro("Warning: "+warning.Lead))
 		}
 		out.Hints = append(out.Hints, j.Operation().Next...)
 		result := &jobResult{Outcome: out}

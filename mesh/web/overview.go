@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/say"
 )
 
@@ -67,7 +68,7 @@ func (l locale) overviewOf(st control.Status, vaults []control.Vault) overview {
 	}
 	var cards []causeCard
 	for _, c := range st.Causes {
-		isPartOfSetUp := o.IsNew && c.Code == codeNoChannel
+		isPartOfSetUp := o.IsNew && c.Code == warncode.AlertNoChannel
 		if !c.Expected && !isPartOfSetUp { // the verdict describes first copies
 			cards = append(cards, l.cardsOf(c, st)...)
 		}

@@ -6,19 +6,17 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/sharecount"
 	"btrmesh/mesh/web/remedy"
 )
 
 // Codes of the causes that the overview treats specially.
 const (
-	codeNoChannel = "alert.no_channel"
-	codeOffline   = "appliance.offline"
-	codeAccepted  = "guard.accepted"
-	codeTakenOver = "share.taken_over"
-	taskCodes     = "task." // a prefix
+	taskCodes = "task." // a prefix
 )
 
 // Limits of a card.
@@ -51,7 +49,7 @@ func (l locale) cardsOf(c control.Cause, st control.Status) []causeCard {
 }
 
 func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
-	card := causeCard{Cause: c, Tone: levelTones[c.Level], Title: headline(c.Text), IsResolved: c.Code == codeAccepted}
+	card := causeCard{Cause: c, Tone: levelTones[c.Level], Title: headline(l.plain(c.Text)), IsResolved: c.Code == warncode.GuardAccepted}
 	if len(c.Warnings) > 1 {
 		card.Findings = slices.Clone(c.Warnings[:min(len(c.Warnings), maxFindings)])
 	}
@@ -59,7 +57,7 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 		card.Findings[i].Text = l.withTaskTitle(finding.Text, finding, st.Send)
 	}
 	if len(c.Warnings) > 0 {
-		card.Title = l.withTaskTitle(card.Title, c.Warnings[0], st.Send)
+		card.Title = l.withTaskTitle(phrase.Of(card.Title), c.Warnings[0], st.Send).String()
 	}
 	switch {
 	case !c.SnoozedUntil.IsZero():
@@ -67,10 +65,10 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	case c.Level != control.Note && st.Verdict.Level == "" && !st.Verdict.Away && len(st.Protection) > 0:
 		card.Advice = "The shares are safe for now, but will not stay so if this persists."
 	}
-	if c.Code == control.NoteHookFailed {
+	if c.Code == warncode.HookFailed {
 		card.Tone = warn
 	}
-	if c.Code == codeTakenOver { // it is a note only for scripts
+	if c.Code == warncode.ShareTakenOver { // it is a note only for scripts
 		card.Tone = warn
 		card.Advice = "Files that clients save here are not copied, and a failback moves them to a pinned restore point."
 	}
@@ -80,7 +78,7 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 			return r.Label != remedy.Dismiss || r.On != ""
 		})
 	}
-	if c.Code == codeOffline {
+	if c.Code == warncode.ApplianceOffline {
 		card.Links = offlineLinks(c.Subject, st)
 		if heldFor(c.Subject, st) >= 0 { // the links do the same
 			card.Hints = card.Hints.Without(hint.Failover).Without(hint.ApplianceReplace)
@@ -124,16 +122,16 @@ func offerRoom(cards []causeCard, places []storagePlace) {
 }
 
 // withTaskTitle names a task by its share and its place, if it is the subject of a condition and starts its text.
-func (l locale) withTaskTitle(text string, about control.Condition, tasks []control.Task) string {
+func (l locale) withTaskTitle(text phrase.Text, about control.Condition, tasks []control.Task) phrase.Text {
 	i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Name == about.Subject })
-	rest, startsWithName := strings.CutPrefix(text, about.Subject+" ")
+	rest, startsWithName := strings.CutPrefix(text.String(), about.Subject+" ")
 	if !strings.HasPrefix(about.Code, taskCodes) || i < 0 || !startsWithName {
 		return text
 	}
 	if tasks[i].LocalOnly {
-		return "Saving restore points of " + tasks[i].Share + " " + rest
+		return phrase.Sprintf("Saving restore points of %s %s", tasks[i].Share, rest)
 	}
-	return "Copying " + l.TaskTitle(tasks[i]) + " " + rest
+	return phrase.Sprintf("Copying %s %s", l.TaskTitle(tasks[i]), rest)
 }
 
 // heldFor returns the index in st.Receive of a replica from an appliance that could be failed over, or -1.

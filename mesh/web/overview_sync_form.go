@@ -4,10 +4,10 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -43,20 +43,18 @@ func (s *Server) syncShares(r *http.Request) (*form.Form, error) {
 			j.uncopied.Store(new(seq.Filter(last.Copies, func(c control.SyncCopy) bool { return c.Error != nil })))
 			return form.Outcome{}, last.Error
 		}
-		result := form.Outcome{Notice: "Everything was copied", Hints: slices.Concat(hint.Texts(last.Warnings...), last.Next), IsWarning: len(last.Warnings) > 0}
+		result := form.Outcome{Notice: "Everything was copied", Hints: slices.Concat(hint.Sentences(phrase.Each(last.Warnings)), last.Next), IsWarning: len(last.Warnings) > 0}
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
 		if len(last.Disabled) > len(last.Returned) || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"
 		} else if s.hasUrgentProblem() {
 			return result, nil // the details would push its card down
 		}
-		for _, line := range s.style().Synced(last) {
-			result.Details = append(result.Details, strings.TrimPrefix(line, "✓ "))
-		}
+		result.Details = s.style().Synced(last)
 		return result, nil
 	}
 	return &form.Form{
-		Title: "Sync " + which, Button: "Sync now", Intro: []string{"This copies the latest changes of " + which + " now."},
+		Title: "Sync " + which, Button: "Sync now", Intro: []phrase.Text{phrase.Sprintf("This copies the latest changes of %s now.", which)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			s.jobs.closeFailedSyncs(func(*job) bool { return true })
 			return s.jobs.runAs(ctx, &job{Title: "Syncing " + which, isSync: true}, work)

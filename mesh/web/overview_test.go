@@ -158,13 +158,6 @@ func TestPlaceMark_TellsThePoolsOfAnApplianceApart(t *testing.T) {
 	}
 }
 
-func TestMovePlan_CautionNamesNoFlag(t *testing.T) {
-	plan := movePlan{ShareOperation: control.ShareOperation{Warnings: []string{"if it is intact, choose it with --to"}}}
-	if got := plan.cautions()[0]; got != "if it is intact, choose it on the page of the share, and roll back to it" {
-		t.Error(got)
-	}
-}
-
 func TestOverview_SafeVerdictIsOneSentence(t *testing.T) {
 	st := statusOf(2, 2)
 	st.Verdict.Headline = "all 2 replicated shares are safe"

@@ -9,10 +9,12 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
+	"reflect"
 	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -22,9 +24,13 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// parseTemplates returns the template of each view, combined with the layout and the shared parts. plain rewords
+// parseTemplates returns the template of each view, combined with the layout and the shared parts. plain renders
 // the sentences of the daemon.
-func parseTemplates(basePath string, roots webRoots, plain func(string) string) map[string]*template.Template {
+func parseTemplates(basePath string, roots webRoots, plain func(phrase.Text) string) map[string]*template.Template {
+	// A template passes a phrase.Text or a string.
+	then := func(edit func(string) string) func(reflect.Value) string {
+		return func(text reflect.Value) string { return edit(plain(phrase.Text(text.String()))) }
+	}
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
 		"shareURL": shareURL, "taskURL": taskURL,
@@ -34,12 +40,12 @@ func parseTemplates(basePath string, roots webRoots, plain func(string) string) 
 		"remedies":     roots.remedies, "loginCommand": hint.WebURL.String, "setupCommand": hint.WebSetup.String,
 		"pair": pair, "icon": icon, "mark": mark, "toneOf": toneOf,
 		"silence": say.Silence,
-		"texts":   func(lines []string) hint.List { return hint.Texts(lines...) },
-		"plain":   plain, "capital": say.Capital, "join": strings.Join,
-		"headline":   headline,
-		"fileName":   fileName,
-		"sentence":   func(text string) string { return sentence(plain(text)) },
-		"aboutInput": sentence, // it may quote what the user has to type
+		"plain":   then(strings.Clone), "capital": then(say.Capital), "join": strings.Join,
+		"headline": then(headline),
+		"fileName": fileName,
+		"sentence": then(sentence),
+		"subject":  func(operand string) string { return plain(phrase.Replica(operand)) },
+		"only":     func(h *hint.Hint) hint.List { return hint.List{*h} },
 	}).ParseFS(templates, "templates/frame.html", "templates/parts/*.html"))
 	all := map[string]*template.Template{}
 	names, _ := fs.Glob(templates, "templates/*.html") // fails only for a malformed pattern

@@ -3,6 +3,8 @@ package web
 import (
 	"strings"
 	"testing"
+
+	"btrmesh/internal/phrase"
 )
 
 // testRoots knows the web UI of this appliance and of nas-b.
@@ -13,7 +15,7 @@ func testRoots(appliance string) string {
 func render(t *testing.T, name string, p page) string {
 	t.Helper()
 	var out strings.Builder
-	if err := parseTemplates("", testRoots, strings.Clone)[name].ExecuteTemplate(&out, "frame", &p); err != nil {
+	if err := parseTemplates("", testRoots, phrase.Text.String)[name].ExecuteTemplate(&out, "frame", &p); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()

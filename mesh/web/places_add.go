@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -19,7 +20,7 @@ import (
 func (*Server) addPlace(r *http.Request) (*form.Form, error) {
 	here := func(action string) string { return link(r.URL.EscapedPath(), "do", action) }
 	return &form.Form{
-		Title: "Add a place", Intro: []string{"Where do you want to keep copies of your shares?"},
+		Title: "Add a place", Intro: []phrase.Text{"Where do you want to keep copies of your shares?"},
 		Branches: []form.Branch{
 			{Icon: "usb", Label: "USB disk", Help: "Plugged into this appliance. Several can take turns.", URL: here("add-disk")},
 			{Icon: "nas", Label: "Another NAS", Help: "It runs btrmesh too, and can take over your shares.", URL: "/appliances#pair"},
@@ -139,7 +140,7 @@ func (s *Server) newVaultForm(r *http.Request, kind vaultKindForm) (*form.Form, 
 		return s.copyAllTo(ctx, change, settings.patch), nil
 	}
 	return &form.Form{
-		Title: kind.title, Button: kind.button, Intro: []string{kind.intro + " Next, you get a recovery sheet with the key."},
+		Title: kind.title, Button: kind.button, Intro: []phrase.Text{phrase.Sprintf("%s Next, you get a recovery sheet with the key.", kind.intro)},
 		Fields: slices.Concat(kind.fields, []*form.Field{name, copyAll, settings.historyChoice()}, a.existingVaultFields()),
 		Warn:   s.warnOfTakeover(a), Submit: s.submitVault(a, add),
 	}, nil
@@ -159,7 +160,7 @@ func (s *Server) copyAllTo(ctx context.Context, added control.VaultChange, set t
 	l := s.locale()
 	facts := slices.Concat(l.placementFacts(protected.Placed), l.loadFacts(protected.PolicyChange), say.Uncopied(protected))
 	for _, line := range factLines(facts) {
-		result.Details = append(result.Details, say.Capital(line))
+		result.Details = append(result.Details, phrase.Of(sentence(s.plain(line))))
 	}
 	return result
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -103,14 +104,15 @@ func (s *Server) drain(r *http.Request) (*form.Form, error) {
 		req.Dry = dry
 		progress, err := s.API.Drain(ctx, req)
 		if req.Undo {
-			return []control.Fact{{Name: "copies", Text: "allowed on " + req.Appliance + " again"}}, err
+			return []control.Fact{{Name: "copies", Text: phrase.Sprintf("allowed on %s again", req.Appliance)}}, err
 		}
 		return s.locale().describeMoves(progress), err
 	}
 	return &form.Form{
 		Title: "Move the copies from " + req.Appliance, Button: "Apply",
-		Intro: []string{
-			"This appliance copies its shares elsewhere, then stops sending to " + req.Appliance + ". No copy is deleted.",
+		Intro: []phrase.Text{
+			phrase.Sprintf("This appliance copies its shares elsewhere, then stops sending to %s. No copy is deleted.",
+				req.Appliance),
 			"If you stop this, nothing moves back: the new tasks continue, and policies that name the new place keep it.",
 		},
 		Fields: []*form.Field{form.Checkbox("undo", "Stop moving, and allow copies there again", &req.Undo)},
@@ -120,7 +122,7 @@ func (s *Server) drain(r *http.Request) (*form.Form, error) {
 			if req.Undo {
 				return form.Done("Copies may go to %s again.", req.Appliance), err
 			}
-			return form.Outcome{Notice: "Moving the copies from " + req.Appliance, Next: replaceURL(req.Appliance)}, err
+			return form.Outcome{Notice: phrase.Sprintf("Moving the copies from %s", req.Appliance), Next: replaceURL(req.Appliance)}, err
 		},
 	}, nil
 }
@@ -138,18 +140,18 @@ func (s *Server) trust(r *http.Request) (*form.Form, error) {
 	notice := "Policies may put copies on " + req.Appliance
 	f := &form.Form{
 		Title: "Trust " + req.Appliance + "?", Button: "Trust",
-		Intro:  []string{"Policies may then put copies of your shares there. Its administrator can read them."},
+		Intro:  []phrase.Text{"Policies may then put copies of your shares there. Its administrator can read them."},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) { return trust(ctx, dryRun) },
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			facts, err := trust(ctx, control.Dry{})
-			return form.Outcome{Notice: notice, Details: factLines(facts)}, err
+			return form.Outcome{Notice: phrase.Of(notice), Details: factLines(facts)}, err
 		},
 	}
 	if req.Undo {
 		notice = "Policies no longer choose " + req.Appliance
 		f.Title = "Stop trusting " + req.Appliance + "?"
 		f.Button = "Stop trusting"
-		f.Intro = []string{"The tasks that policies chose for it stop at once. It keeps the copies that it has."}
+		f.Intro = []phrase.Text{"The tasks that policies chose for it stop at once. It keeps the copies that it has."}
 	}
 	return f, nil
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -28,7 +29,7 @@ func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 	req := control.Protect{JoinRotation: true}
 	f := &form.Form{
 		Title: "Add a USB disk", Button: "Add disk", Fields: []*form.Field{choice},
-		Intro: []string{
+		Intro: []phrase.Text{
 			"All shares are copied to an encrypted vault on the disk, with a recovery sheet. A btrfs disk can get readable copies instead.",
 		},
 	}
@@ -45,7 +46,8 @@ func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 		form.AsPresetField(away, form.PresetsOf(usualChoices[awayInput]...), spellDuration, away.Value)
 		f.Fields = append(f.Fields, away, settings.historyChoice())
 	} else {
-		f.Intro = append(f.Intro, "It will take turns with "+someNames(s.locale().Targets(rotation.To))+", under the policy "+rotation.Name+".")
+		f.Intro = append(f.Intro, phrase.Sprintf("It will take turns with %s, under the policy %s.",
+			someNames(s.locale().Targets(rotation.To)), rotation.Name))
 	}
 	add := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
 		req.To = []string{disk}
@@ -62,7 +64,7 @@ func (s *Server) addDisk(r *http.Request) (*form.Form, error) {
 	}
 	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		added, err := add(ctx, control.Dry{})
-		return leadToSheet(form.Outcome{Notice: "Added " + disk + " to the policy " + added.Policy.Name, Next: "/places"}, added), err
+		return leadToSheet(form.Outcome{Notice: phrase.Sprintf("Added %s to the policy %s", disk, added.Policy.Name), Next: "/places"}, added), err
 	}
 	return f, nil
 }
@@ -107,7 +109,7 @@ func diskOption(d control.Destination) form.Option {
 func newVaultFacts(p control.Protected) (facts []control.Fact) {
 	for _, v := range p.Vaults {
 		if v.Created {
-			facts = append(facts, control.Fact{Name: "vault", Text: say.NewVault(v.Vault)})
+			facts = append(facts, control.Fact{Name: "vault", Text: phrase.Of(say.NewVault(v.Vault))})
 		}
 	}
 	return facts

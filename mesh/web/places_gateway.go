@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -25,7 +26,7 @@ func (s *Server) turnGatewayOn(r *http.Request) (*form.Form, error) {
 	var limit int64
 	return &form.Form{
 		Title: "Make " + s.API.Name() + " a gateway", Button: "Save", Edits: true,
-		Intro: []string{"A gateway connects appliances that cannot reach each other. They must be able to reach its port, over TCP and UDP."},
+		Intro: []phrase.Text{"A gateway connects appliances that cannot reach each other. They must be able to reach its port, over TCP and UDP."},
 		Fields: []*form.Field{{
 			Name: "bwlimit", Label: "Bandwidth limit", Value: input.SizeText(orZero(now.LimitBytesPerSecond)), Default: "off",
 			Help: "For everything that it carries, for example 10 MB/s.", Read: form.Into(&limit, input.Rate),
@@ -40,7 +41,7 @@ func (s *Server) turnGatewayOn(r *http.Request) (*form.Form, error) {
 func (s *Server) turnGatewayOff(*http.Request) (*form.Form, error) {
 	return &form.Form{
 		Title: "Turn the gateway off?", Button: "Turn off", Danger: true,
-		Intro: []string{"Appliances that depend on it can no longer copy to each other."},
+		Intro: []phrase.Text{"Appliances that depend on it can no longer copy to each other."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.SwitchGateway(ctx, control.SwitchGateway{})
 			return form.Done("The gateway is off."), err
@@ -50,7 +51,7 @@ func (s *Server) turnGatewayOff(*http.Request) (*form.Form, error) {
 
 // invitation returns an outcome that shows a code once.
 func invitation(notice, code, address, instruction string) form.Outcome {
-	return form.Outcome{Notice: notice, Details: []string{instruction}, Invitation: code + " --at " + cmp.Or(address, "HOST")}
+	return form.Outcome{Notice: phrase.Of(notice), Details: []phrase.Text{phrase.Of(instruction)}, Invitation: code + " --at " + cmp.Or(address, "HOST")}
 }
 
 // invitationFields read what invitation shows. The code is a secret, so no page repeats it.
@@ -77,7 +78,7 @@ func (s *Server) inviteToGateway(*http.Request) (*form.Form, error) {
 	var req control.InviteToGateway
 	return &form.Form{
 		Title: "Invite an appliance to this gateway", Button: "Create invitation",
-		Intro: []string{"The appliance does not become a member, and this one learns nothing about its shares."},
+		Intro: []phrase.Text{"The appliance does not become a member, and this one learns nothing about its shares."},
 		Fields: []*form.Field{{
 			Name: "name", Label: "Name", Help: "Only a label for the list here.", Read: form.Into(&req.Name, form.Trimmed),
 			Codes: []string{problem.CodeBadName, problem.CodeNameTaken},
@@ -98,7 +99,7 @@ func (s *Server) revokeGatewayClient(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	return &form.Form{
-		Title: "End the admission of " + would.Subject + "?", Button: "Revoke", Danger: true, Intro: []string{"This will " + would.Plan.Would + "."},
+		Title: "End the admission of " + would.Subject + "?", Button: "Revoke", Danger: true, Intro: []phrase.Text{"This will " + would.Plan.Would + "."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RevokeGatewayClient(ctx, control.RevokeGatewayClient{Client: req.Client})
 			return form.Done("%s can no longer be reached through this gateway.", would.Subject), err
@@ -110,10 +111,10 @@ func (s *Server) useGateway(*http.Request) (*form.Form, error) {
 	var req control.UseGateway
 	return &form.Form{
 		Title: "Use a gateway", Button: "Use gateway", Fields: invitationFields(&req.Code, &req.Address, "the gateway"),
-		Intro: []string{"The gateway sees only keys, addresses and byte counts."},
+		Intro: []phrase.Text{"The gateway sees only keys, addresses and byte counts."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.UseGateway(ctx, req)
-			return form.Outcome{Notice: "The gateway " + change.Subject + " has admitted this appliance", Next: gatewaysPath}, err
+			return form.Outcome{Notice: phrase.Sprintf("The gateway %s has admitted this appliance", change.Subject), Next: gatewaysPath}, err
 		},
 	}, nil
 }
@@ -126,7 +127,7 @@ func (s *Server) leaveGateway(r *http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Stop using " + would.Subject + "?", Button: "Stop using it", Danger: true,
-		Intro: []string{"Appliances and guests that reach this one only through that gateway lose their connection."},
+		Intro: []phrase.Text{"Appliances and guests that reach this one only through that gateway lose their connection."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.LeaveGateway(ctx, control.LeaveGateway{Gateway: req.Gateway})
 			return form.Done("This appliance no longer uses %s.", would.Subject), err

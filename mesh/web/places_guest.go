@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -50,9 +51,9 @@ func termsFields(now control.Guest, quota, minKeep *int64) []*form.Field {
 	}}
 }
 
-func withWarnings(result form.Outcome, warnings []string) form.Outcome {
+func withWarnings(result form.Outcome, warnings []phrase.Text) form.Outcome {
 	for _, warning := range warnings {
-		result.Details = append(result.Details, "Warning: "+warning+".")
+		result.Details = append(result.Details, phrase.Sprintf("Warning: %s.", warning))
 	}
 	return result
 }
@@ -73,7 +74,7 @@ func (s *Server) hostVault(*http.Request) (*form.Form, error) {
 	terms := termsFields(control.Guest{MinKeepSeconds: usualMinKeep}, req.QuotaBytes, req.MinKeepSeconds)
 	return &form.Form{
 		Title: "Host a friend's vault", Button: "Create invitation", Fields: slices.Concat([]*form.Field{directory}, terms, []*form.Field{name}),
-		Intro: []string{"Your friend reaches only this directory, and you see only the sizes and times of encrypted files."},
+		Intro: []phrase.Text{"Your friend reaches only this directory, and you see only the sizes and times of encrypted files."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.HostVault(ctx, req)
 			result := invitation("Invited "+made.Guest.Name, made.Code, cmp.Or(cmp.Or(made.Gateways...), made.Address),
@@ -83,7 +84,7 @@ func (s *Server) hostVault(*http.Request) (*form.Form, error) {
 				result.Details = append(result.Details, "Your friend must be able to reach this appliance: forward its TCP port, or use a gateway.")
 			}
 			result.Next = guestsPath
-			return withWarnings(result, made.Warnings), err
+			return withWarnings(result, phrase.Each(made.Warnings)), err
 		},
 	}, nil
 }
@@ -104,7 +105,7 @@ func (s *Server) limitGuest(r *http.Request) (*form.Form, error) {
 		Fields: termsFields(found.Guest, req.QuotaBytes, req.MinKeepSeconds),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.LimitGuest(ctx, req)
-			return withWarnings(form.Done("Saved the limits of %s.", req.Guest), change.Warnings), err
+			return withWarnings(form.Done("Saved the limits of %s.", req.Guest), phrase.Each(change.Warnings)), err
 		},
 	}, nil
 }
@@ -117,7 +118,7 @@ func (s *Server) endGuest(r *http.Request) (*form.Form, error) {
 	name := would.Guest.Name
 	return &form.Form{
 		Title: "End the access of " + name + "?", Button: "End access", Danger: true,
-		Intro: []string{"This will " + would.Plan.Would + "."}, Fields: []*form.Field{form.Confirmation(name)},
+		Intro: []phrase.Text{"This will " + would.Plan.Would + "."}, Fields: []*form.Field{form.Confirmation(name)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.EndGuest(ctx, control.EndGuest{Guest: name})
 			return form.Done("Ended the access of %s.", name), err

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"btrmesh/internal/bandwidth"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -34,7 +35,7 @@ func limitForm(place string, current bandwidth.Limit, save func(context.Context,
 	var limit bandwidth.Limit
 	return &form.Form{
 		Title: "Limit the speed to " + place, Button: "Save", Edits: true,
-		Intro: []string{"All shares together stay within this limit. It also applies to the copies that are running."},
+		Intro: []phrase.Text{"All shares together stay within this limit. It also applies to the copies that are running."},
 		Fields: []*form.Field{{
 			Name: "bwlimit", Label: "Bandwidth limit", Value: input.LimitText(current), Default: "off",
 			Help: "For example 500K, 10 MB/s or 100 Mbit/s. For some hours only: 1 MB/s on mon-fri 08:00-18:00, else 5 MB/s.",

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -30,7 +31,7 @@ func (p placePage) Row() placeRow { return p.placeRow }
 type placeCopy struct {
 	Share, URL, LastCopied string
 	State                  standing
-	Reason                 string
+	Reason                 phrase.Text
 }
 
 // allPlaces returns the places with the status that they were derived from.
@@ -130,7 +131,7 @@ func warningsAbout(p storagePlace, st control.Status) (warnings []control.Condit
 func (l locale) copiesIn(p storagePlace, local []control.Replica) (copies []placeCopy) {
 	local = seq.Filter(local, func(r control.Replica) bool { return p.has(l.Self, r.Pool) })
 	for _, t := range p.Tasks {
-		c := placeCopy{Share: t.Share, URL: taskURL(t.Name), LastCopied: l.AgoInSeconds(t.LagSeconds), State: taskStanding(t), Reason: l.TaskNote(t)}
+		c := placeCopy{Share: t.Share, URL: taskURL(t.Name), LastCopied: l.AgoInSeconds(t.LagSeconds), State: taskStanding(t), Reason: phrase.Of(l.TaskNote(t))}
 		isItsCopy := func(r control.Replica) bool {
 			return r.Source == l.Self && r.Pool == t.TargetPool && r.Share == t.Share
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/web/form"
@@ -56,7 +57,7 @@ func (s *Server) allowPool(r *http.Request) (*form.Form, error) {
 			Name: "shares", Label: "Allowed shares", Kind: form.LinesField, Value: strings.Join(shares, "\n"),
 			Help: "One per line. Leave empty to allow all.", Read: form.Into(&req.Shares, form.Lines),
 		}, guardField(current, &req)},
-		Warn: func(context.Context) ([]string, error) { return form.CommaWarnings(req.Shares), nil },
+		Warn: func(context.Context) ([]phrase.Text, error) { return phrase.Each(form.CommaWarnings(req.Shares)), nil },
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			req.Clear = append(req.Clear, clearedLimits(current, req)...)
 			_, err := s.API.AllowPool(ctx, req)
@@ -115,7 +116,8 @@ func (s *Server) denyPool(r *http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Stop accepting copies from " + who + "?", Button: "Deny access", Danger: true,
-		Intro: []string{"Pool " + req.Pool + " refuses new copies at once. The existing ones stay, and you can allow access again."},
+		Intro: []phrase.Text{phrase.Sprintf("Pool %s refuses new copies at once. The existing ones stay, and you can allow access again.",
+			req.Pool)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.DenyPool(ctx, req)
 			return form.Done("Pool %s no longer accepts copies from %s.", req.Pool, who), err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
 )
@@ -18,7 +19,7 @@ func (s *Server) keepAppliance(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	return &form.Form{
-		Title: "Keep " + would.Appliance + " in the mesh?", Button: "Keep", Intro: s.plannedEffect(would.Plan),
+		Title: "Keep " + would.Appliance + " in the mesh?", Button: "Keep", Intro: phrase.Each(s.plannedEffect(would.Plan)),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.KeepAppliance(ctx, req)
 			return form.Done("Kept %s.", would.Appliance), err
@@ -33,13 +34,13 @@ func (s *Server) adoptPool(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	f := &form.Form{
-		Title: "Use the present disk as pool " + req.Pool + "?", Button: "Use this disk", Intro: s.plannedEffect(would.Plan),
+		Title: "Use the present disk as pool " + req.Pool + "?", Button: "Use this disk", Intro: phrase.Each(s.plannedEffect(would.Plan)),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.AdoptPool(ctx, req)
 			result := form.Done("The disk is now pool %s.", req.Pool)
 			for _, share := range cmp.Or(made.Move, &control.DiskMove{}).Shares {
 				if share.Problem != "" {
-					result.Details = append(result.Details, share.Share+" does not continue: "+share.Problem)
+					result.Details = append(result.Details, phrase.Sprintf("%s does not continue: %s", share.Share, share.Problem))
 					result.Hints = append(result.Hints, share.Hint)
 				}
 			}
@@ -72,6 +73,6 @@ func (s *Server) acknowledgeNewerWork(r *http.Request) (*form.Form, error) {
 	}
 	f := form.OneButton("Give up the newer work", s.API.Acknowledge, req)
 	f.Danger = true
-	f.Intro = append(s.plannedEffect(would.Plan), "Restore it first if you need it, because retention may then delete it.")
+	f.Intro = phrase.Each(append(s.plannedEffect(would.Plan), "Restore it first if you need it, because retention may then delete it."))
 	return f, nil
 }

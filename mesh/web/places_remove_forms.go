@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
 )
@@ -27,10 +28,10 @@ func (s *Server) removalForm(
 	l := s.locale()
 	return &form.Form{
 		Title: "Remove " + name + "?", Button: "Remove " + name, Danger: true, Fields: append(fields, form.Confirmation(name)),
-		Intro: slices.Concat(s.removalLosses(would), l.removalEffects(would.givenUp), would.notes),
+		Intro: phrase.Each(slices.Concat(s.removalLosses(would), l.removalEffects(would.givenUp), would.notes)),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			done, err := remove(ctx, control.Dry{})
-			return form.Outcome{Notice: "Removed " + name, Details: l.removalEffects(done.givenUp), Next: "/places"}, err
+			return form.Outcome{Notice: phrase.Sprintf("Removed %s", name), Details: phrase.Each(l.removalEffects(done.givenUp)), Next: "/places"}, err
 		},
 	}, nil
 }
@@ -133,7 +134,7 @@ func (s *Server) useVaultAgain(r *http.Request) (*form.Form, error) {
 	a := &vaultAccess{AddVault: control.AddVault{Location: param(r, locationInput), MustExist: true}}
 	return &form.Form{
 		Title: "Use the vault again", Button: "Open the vault", Fields: []*form.Field{keyField("", form.Into(&a.Key, form.Required))},
-		Intro: []string{"Enter the key from the recovery sheet of " + a.Location + ". Its history continues."},
+		Intro: []phrase.Text{phrase.Sprintf("Enter the key from the recovery sheet of %s. Its history continues.", a.Location)},
 		Submit: s.submitVault(a, func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.sendVaultAccess(ctx, a)
 			if err != nil {

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -58,7 +59,7 @@ func (s *Server) replaceGuide(r *http.Request) (any, error) {
 	}
 	var moves []drainRow
 	for _, share := range shown.Drain.Shares {
-		moves = append(moves, drainRowOf(share, shown.Drain, tasks))
+		moves = append(moves, s.locale().drainRowOf(share, shown.Drain, tasks))
 		shown.IsBlocked = shown.IsBlocked || share.State == control.DrainBlocked
 	}
 	shown.Moved, shown.All = countMoved(shown.Drain.Shares)
@@ -91,7 +92,7 @@ func (s *Server) replacementCandidates(r *http.Request) (old control.Appliance, 
 	return old, slices.DeleteFunc(others, isUnfit), nil
 }
 
-func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control.Task) drainRow {
+func (l locale) drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control.Task) drainRow {
 	switch share.State {
 	case control.DrainMoved:
 		return drainRow{DrainedShare: share, Tone: good, Word: "Moved", Note: share.To + " has confirmed its copy."}
@@ -99,7 +100,7 @@ func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control
 		return drainRow{DrainedShare: share, Tone: warn, Word: "Not moved", Note: fmt.Sprintf(
 			"No other place that is online has confirmed a copy as new as the one on %s.", drain.Appliance)}
 	case control.DrainBlocked:
-		return drainRow{DrainedShare: share, Tone: warn, Word: "Cannot move", Note: whyUnmoved(share, drain)}
+		return drainRow{DrainedShare: share, Tone: warn, Word: "Cannot move", Note: l.whyUnmoved(share, drain)}
 	case control.DrainCopying:
 	}
 	move := drainRow{DrainedShare: share, Tone: idle, Word: "Waiting"}
@@ -107,7 +108,7 @@ func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control
 		state := taskStanding(tasks[i])
 		move.Tone = state.Tone
 		move.Word = state.Word
-		move.Note = plainReason(tasks[i])
+		move.Note = l.plainReason(tasks[i])
 		move.Progress = tasks[i].Progress
 	}
 	if move.Tone == good {
@@ -117,10 +118,10 @@ func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control
 	return move
 }
 
-func whyUnmoved(share control.DrainedShare, drain control.Drain) string {
+func (l locale) whyUnmoved(share control.DrainedShare, drain control.Drain) string {
 	for _, blocked := range drain.Blocked {
 		if blocked.Share == share.Share && blocked.Pool == share.Pool {
-			return sentence(blocked.Shortage) + "."
+			return sentence(l.plain(blocked.Shortage)) + "."
 		}
 	}
 	return "Its task is not moved automatically. Add one to another place, and archive this one."
@@ -142,9 +143,11 @@ func (s *Server) replaceTarget(r *http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Move the copies from " + old.Name, Button: "Start copying", Fields: []*form.Field{to},
-		Intro: []string{
-			"Each share is copied to the new place first. " + old.Name + " keeps receiving it until that copy is confirmed.",
-			"Nothing is deleted. The new copies start from the present state: older restore points stay on " + old.Name + ".",
+		Intro: []phrase.Text{
+			phrase.Sprintf("Each share is copied to the new place first. %s keeps receiving it until that copy is confirmed.",
+				old.Name),
+			phrase.Sprintf("Nothing is deleted. The new copies start from the present state: older restore points stay on %s.",
+				old.Name),
 			"If you stop later, the new place keeps receiving its shares and stays trusted.",
 		},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
@@ -170,24 +173,24 @@ func (l locale) describeMoves(drain control.Drain) []control.Fact {
 	var moves, problems []control.Fact
 	for _, share := range drain.Shares {
 		if share.State == control.DrainBlocked {
-			problems = append(problems, control.Fact{Name: "cannot move", Text: share.Share + ": " + whyUnmoved(share, drain)})
+			problems = append(problems, control.Fact{Name: "cannot move", Text: phrase.Sprintf("%s: %s", share.Share, l.whyUnmoved(share, drain))})
 		}
 	}
 	for _, p := range drain.Placed {
 		total += p.EstimateBytes
 		text := fmt.Sprintf("%s to %s, about %s", p.Share, l.Target(p.Target), l.Amount(p.EstimateBytes))
-		moves = append(moves, control.Fact{Name: "moves", Text: text})
+		moves = append(moves, control.Fact{Name: "moves", Text: phrase.Of(text)})
 	}
 	details := slices.Concat(problems, moves)
 	moved := sharecount.Leading(drain.Placed, sharecount.OfPlacement)
-	facts := []control.Fact{{Name: "to copy", Text: l.Count(int64(len(moved)), "share") + ", about " + l.Amount(total)}}
+	facts := []control.Fact{{Name: "to copy", Text: phrase.Sprintf("%s, about %s", l.Count(int64(len(moved)), "share"), l.Amount(total))}}
 	facts = append(facts, say.SuccessorEffects(drain)...)
 	facts = append(facts, details[:min(len(details), listed)]...)
 	if len(details) > listed {
-		facts = append(facts, control.Fact{Text: fmt.Sprintf("And %d more.", len(details)-listed)})
+		facts = append(facts, control.Fact{Text: phrase.Sprintf("And %d more.", len(details)-listed)})
 	}
 	if len(drain.Dependants) > 0 {
-		facts = append(facts, control.Fact{Name: "still needed by", Text: someNames(drain.Dependants)})
+		facts = append(facts, control.Fact{Name: "still needed by", Text: phrase.Of(someNames(drain.Dependants))})
 	}
 	return facts
 }

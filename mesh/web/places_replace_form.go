@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -28,9 +29,10 @@ func (s *Server) replacePlace(ctx context.Context, p storagePlace) (*form.Form, 
 	l := s.locale()
 	return &form.Form{
 		Title: "Replace " + p.Name, Button: "Start copying", Fields: []*form.Field{choice},
-		Intro: []string{
-			"The new place gets the same shares with the same settings, and " + p.Name + " gets no more copies.",
-			"Nothing is deleted. The new copies start from the present state: older restore points stay on " + p.Name + ".",
+		Intro: []phrase.Text{
+			phrase.Sprintf("The new place gets the same shares with the same settings, and %s gets no more copies.", p.Name),
+			phrase.Sprintf("Nothing is deleted. The new copies start from the present state: older restore points stay on %s.",
+				p.Name),
 		},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			added, err := s.API.ReplacePlace(ctx, p.Address(), successor, dryRun)
@@ -41,8 +43,8 @@ func (s *Server) replacePlace(ctx context.Context, p storagePlace) (*form.Form, 
 			if err != nil {
 				return form.Outcome{}, err
 			}
-			result := form.Outcome{Notice: l.Target(successor) + " takes the place of " + p.Name, Next: "/places"}
-			result.Details = append(factLines(unmovedFacts(added)), "Keep "+p.Name+" for as long as you may need its restore points.")
+			result := form.Outcome{Notice: phrase.Sprintf("%s takes the place of %s", l.Target(successor), p.Name), Next: "/places"}
+			result.Details = append(factLines(unmovedFacts(added)), phrase.Sprintf("Keep %s for as long as you may need its restore points.", p.Name))
 			return leadToSheet(result, added), nil
 		},
 	}, nil
@@ -84,5 +86,5 @@ func unmovedFacts(added control.Protected) []control.Fact {
 	if len(added.OtherTasks) == 0 {
 		return nil
 	}
-	return []control.Fact{{Name: "not included", Text: someNames(added.OtherTasks) + "; add such tasks to the new place yourself"}}
+	return []control.Fact{{Name: "not included", Text: phrase.Sprintf("%s; add such tasks to the new place yourself", someNames(added.OtherTasks))}}
 }

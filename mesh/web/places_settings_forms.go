@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -54,14 +55,14 @@ func (s *Server) editPlace(_ context.Context, p storagePlace) (*form.Form, error
 	}
 	l := s.locale()
 	return &form.Form{
-		Title: "Settings of " + p.Name, Button: "Save", Edits: true, Intro: []string{intro}, Fields: settings.choices(l),
+		Title: "Settings of " + p.Name, Button: "Save", Edits: true, Intro: []phrase.Text{phrase.Of(intro)}, Fields: settings.choices(l),
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
 			return slices.Concat(s.describeCopyEdits(change), say.IgnoredFiles(change.Ignored, l.Amount), say.Warnings(change.Caveats)), err
 		},
-		Warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]phrase.Text, error) {
 			change, err := edit(ctx, dryRun)
-			return l.pruningWarnings(change.History.Pruning()), err
+			return phrase.Each(l.pruningWarnings(change.History.Pruning())), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := edit(ctx, control.Dry{})
@@ -69,7 +70,7 @@ func (s *Server) editPlace(_ context.Context, p storagePlace) (*form.Form, error
 			if len(facts) == 0 {
 				return form.Done("Nothing changed."), err
 			}
-			return form.Outcome{Notice: "Saved the settings of " + p.Name, Details: factLines(facts)}, err
+			return form.Outcome{Notice: phrase.Sprintf("Saved the settings of %s", p.Name), Details: factLines(facts)}, err
 		},
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -41,11 +42,11 @@ func (s *Server) space(r *http.Request) (any, error) {
 func (s *Server) measureVault(r *http.Request) (*form.Form, error) {
 	vault := param(r, "vault")
 	measure := func(ctx context.Context, j *job) (form.Outcome, error) {
-		result := form.Outcome{Notice: "Measured the history in vault " + vault}
+		result := form.Outcome{Notice: phrase.Sprintf("Measured the history in vault %s", vault)}
 		err := s.API.MeasureVault(ctx, control.MeasureVault{Vault: vault}, func(v control.VaultSpace) error {
 			j.bytes.Store(v.MeasuredBytes)
 			if v.Measured {
-				result.Details = []string{s.locale().historyTotal(v.Uses)}
+				result.Details = []phrase.Text{phrase.Of(s.locale().historyTotal(v.Uses))}
 			}
 			return nil
 		})
@@ -129,10 +130,10 @@ func (s *Server) purge(r *http.Request) (*form.Form, error) {
 	if plan.Blocked {
 		return nil, plan.Error
 	}
-	intro := slices.Concat([]string{"This permanently removes all restore points and copies, and stops all replication."},
-		factLines(say.Purged(plan)), say.AfterPurge(plan))
+	intro := slices.Concat([]phrase.Text{"This permanently removes all restore points and copies, and stops all replication."},
+		factLines(say.Purged(plan)), phrase.Each(say.AfterPurge(plan)))
 	if plan.Error != nil {
-		intro = append(intro, s.locale().plainEach(plan.Error.Facts)...)
+		intro = append(intro, phrase.Each(s.locale().plainEach(plan.Error.Facts))...)
 	}
 	return &form.Form{
 		Title: "Remove all of btrmesh's data from " + plan.Appliance + "?", Intro: intro, Button: "Remove all data", Danger: true,
@@ -145,7 +146,7 @@ func (s *Server) purge(r *http.Request) (*form.Form, error) {
 			if purged.Error != nil {
 				return form.Outcome{}, purged.Error
 			}
-			return form.Outcome{Notice: "Removed all of btrmesh's data from " + purged.Appliance, Details: say.AfterPurge(purged)}, nil
+			return form.Outcome{Notice: phrase.Sprintf("Removed all of btrmesh's data from %s", purged.Appliance), Details: phrase.Each(say.AfterPurge(purged))}, nil
 		},
 	}, nil
 }

@@ -117,7 +117,7 @@ func TestHappenings_DescribeBatchesOfRuns(t *testing.T) {
 	}
 	var got []string
 	for _, h := range placesLocale.happenings("nas-a", runs, true, events) {
-		got = append(got, h.Text+"|"+h.Note)
+		got = append(got, h.Text.String()+"|"+h.Note)
 	}
 	want := []string{
 		"Copied 2 shares to nas-b, nas-c|10 MB, mostly in photos", "Received cameras from nas-b|", "Verified the copy cameras from nas-b|",

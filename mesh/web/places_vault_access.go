@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -243,8 +244,8 @@ func (a *vaultAccess) request() control.AddVault {
 }
 
 // warnOfTakeover returns the warn function of a form that may take a vault over, or return it to an earlier state.
-func (s *Server) warnOfTakeover(a *vaultAccess) func(context.Context) ([]string, error) {
-	return func(ctx context.Context) ([]string, error) {
+func (s *Server) warnOfTakeover(a *vaultAccess) func(context.Context) ([]phrase.Text, error) {
+	return func(ctx context.Context) ([]phrase.Text, error) {
 		if !a.TakeOver {
 			return nil, nil
 		}
@@ -254,9 +255,10 @@ func (s *Server) warnOfTakeover(a *vaultAccess) func(context.Context) ([]string,
 		if err != nil || found.PreviousOwner == "" && a.AsOf == "" {
 			return nil, err
 		}
-		warnings := []string{"This will " + found.Plan.Would + "."}
+		warnings := []phrase.Text{"This will " + found.Plan.Would + "."}
 		if shares := sharecount.WithoutParts(found.Vault.Shares, found.Vault.Parts); len(shares) > 0 {
-			warnings = append(warnings, "It holds "+someNames(shares)+". The newest restore point is from "+s.locale().When(found.LastWrittenAt)+".")
+			warnings = append(warnings, phrase.Sprintf("It holds %s. The newest restore point is from %s.",
+				someNames(shares), s.locale().When(found.LastWrittenAt)))
 		}
 		if found.PreviousOwner != "" {
 			warnings = append(warnings, "For a drill, cancel and choose “Test a recovery” under Places. That only reads the vault.")
@@ -265,16 +267,7 @@ func (s *Server) warnOfTakeover(a *vaultAccess) func(context.Context) ([]string,
 	}
 }
 
-// sendVaultAccess submits the input. Its error omits the advice about flags, for which the forms have fields.
+// sendVaultAccess submits the input.
 func (s *Server) sendVaultAccess(ctx context.Context, a *vaultAccess) (control.VaultChange, error) {
-	change, err := s.API.AddVault(ctx, a.request())
-	if err == nil {
-		return change, nil
-	}
-	failure := *problem.AsError(err)
-	failure.Facts = slices.DeleteFunc(slices.Clone(failure.Facts), func(fact string) bool { return strings.Contains(fact, " --") })
-	if failure.Code == problem.CodeHostKeyNeeded {
-		failure.Facts = append(failure.Facts, enterHostKey)
-	}
-	return control.VaultChange{}, &failure
+	return s.API.AddVault(ctx, a.request())
 }

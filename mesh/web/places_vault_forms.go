@@ -10,6 +10,7 @@ import (
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -33,7 +34,7 @@ func (s *Server) addVault(r *http.Request) (*form.Form, error) {
 	fields := slices.Concat([]*form.Field{name}, a.locationFields(), a.existingVaultFields(), a.credentialFields())
 	return &form.Form{
 		Title: "Add a vault", Button: "Add vault",
-		Intro: []string{
+		Intro: []phrase.Text{
 			"A vault keeps encrypted copies of your shares on any disk, on an SSH server or in an S3 bucket. It needs no second appliance.",
 			"Mount the disk or create the bucket first. Next, you get a recovery sheet with the key.",
 		},
@@ -53,15 +54,15 @@ func (s *Server) submitVault(a *vaultAccess, add func(context.Context) (form.Out
 
 func vaultAdded(change control.VaultChange) form.Outcome {
 	name := change.Vault.Name
-	result := form.Outcome{Notice: "Opened vault " + name, Next: vaultURL(name), LeadsOn: true}
+	result := form.Outcome{Notice: phrase.Sprintf("Opened vault %s", name), Next: vaultURL(name), LeadsOn: true}
 	switch {
 	case change.Created:
-		result.Notice = "Created vault " + name
+		result.Notice = phrase.Sprintf("Created vault %s", name)
 	case change.TakeoverPending: // it has only been opened
 	case change.PreviousOwner != "":
-		result.Notice = "Took over vault " + name + " from " + change.PreviousOwner
+		result.Notice = phrase.Sprintf("Took over vault %s from %s", name, change.PreviousOwner)
 	case change.Known:
-		result.Notice = "Updated vault " + name
+		result.Notice = phrase.Sprintf("Updated vault %s", name)
 	}
 	if change.Sheet != nil {
 		result.Next = sheetURL(name)
@@ -100,7 +101,7 @@ func (s *Server) changeVault(r *http.Request) (*form.Form, error) {
 	return &form.Form{
 		Title: "Credentials and location of " + v.Name, Button: "Save", Edits: true, Warn: s.warnOfTakeover(a),
 		Fields: withLocation(cmp.Or(param(r, locationInput), v.Location), append(fields, takeOver)),
-		Intro:  []string{"This moves no data. A new location must hold the files of this vault already."},
+		Intro:  []phrase.Text{"This moves no data. A new location must hold the files of this vault already."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return s.jobs.run(ctx, "Opening vault "+v.Name, change)
 		},
@@ -129,7 +130,7 @@ func (s *Server) confirmVault(v control.Vault) *form.Form {
 	key.SurvivesError = false
 	return &form.Form{
 		Title: "Confirm the recovery key of " + v.Name, Button: "Confirm key",
-		Intro:  []string{"Type the key from the sheet that you printed or wrote down. The vault counts as a copy only after this."},
+		Intro:  []phrase.Text{"Type the key from the sheet that you printed or wrote down. The vault counts as a copy only after this."},
 		Fields: []*form.Field{key},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			next, err := s.afterConfirmation(ctx, v)
@@ -137,7 +138,7 @@ func (s *Server) confirmVault(v control.Vault) *form.Form {
 				return form.Outcome{}, err
 			}
 			_, err = s.API.ConfirmVault(ctx, req)
-			return form.Outcome{Notice: "The key is right. Vault " + v.Name + " counts as a copy", Next: next}, err
+			return form.Outcome{Notice: phrase.Sprintf("The key is right. Vault %s counts as a copy", v.Name), Next: next}, err
 		},
 	}
 }
@@ -145,14 +146,14 @@ func (s *Server) confirmVault(v control.Vault) *form.Form {
 func (s *Server) rekeyVault(v control.Vault) *form.Form {
 	return &form.Form{
 		Title: "Replace the recovery key of " + v.Name + "?", Button: "Make a new key",
-		Intro: []string{
+		Intro: []phrase.Text{
 			"You get a new recovery sheet. The old key works until you have confirmed the new one.",
 			"That helps against a lost sheet, but " + say.RekeyLimits + ".",
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.RekeyVault(ctx, control.RekeyVault{Vault: v.Name})
-			unsaid := slices.DeleteFunc(change.Warnings, func(warning string) bool { return warning == say.RekeyLimits })
-			return withWarnings(form.Outcome{Notice: "Added a new key to vault " + v.Name, Next: sheetURL(v.Name), LeadsOn: true}, unsaid), err
+			unsaid := slices.DeleteFunc(change.Warnings, func(warning phrase.Text) bool { return warning.String() == say.RekeyLimits })
+			return withWarnings(form.Outcome{Notice: phrase.Sprintf("Added a new key to vault %s", v.Name), Next: sheetURL(v.Name), LeadsOn: true}, unsaid), err
 		},
 	}
 }
@@ -191,11 +192,11 @@ func (s *Server) checkVault(v control.Vault) *form.Form {
 		if result == nil {
 			return form.Outcome{}, errJobCancelled
 		}
-		return form.Outcome{Notice: s.style().VaultCheck(v.Name, *result)}, nil
+		return form.Outcome{Notice: phrase.Of(s.style().VaultCheck(v.Name, *result))}, nil
 	}
 	return &form.Form{
 		Title: "Check vault " + v.Name, Button: "Check", Fields: []*form.Field{readAll},
-		Intro: []string{"This looks for missing or altered files, and repairs what it can."},
+		Intro: []phrase.Text{"This looks for missing or altered files, and repairs what it can."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return s.jobs.run(ctx, "Checking vault "+v.Name, check)
 		},
@@ -212,11 +213,11 @@ func (s *Server) pruneVault(v control.Vault) *form.Form {
 		if result == nil {
 			return form.Outcome{}, errJobCancelled
 		}
-		return form.Outcome{Notice: s.style().VaultPrune(v.Name, *result, req.DryRun)}, nil
+		return form.Outcome{Notice: phrase.Of(s.style().VaultPrune(v.Name, *result, req.DryRun))}, nil
 	}
 	return &form.Form{
 		Title: "Prune vault " + v.Name, Button: "Prune",
-		Intro: []string{"This frees the space of the restore points that were deleted. It deletes no restore point."},
+		Intro: []phrase.Text{"This frees the space of the restore points that were deleted. It deletes no restore point."},
 		// The dry run reads every directory in the vault, which takes too long for a preview.
 		Fields: []*form.Field{form.Checkbox("dry-run", "Only work out how much it would free", &req.DryRun)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
@@ -228,11 +229,11 @@ func (s *Server) pruneVault(v control.Vault) *form.Form {
 func (s *Server) unlockVault(v control.Vault) *form.Form {
 	unlock := func(ctx context.Context, _ *job) (form.Outcome, error) {
 		change, err := s.API.UnlockVault(ctx, control.UnlockVault{Vault: v.Name})
-		return withWarnings(form.Outcome{Notice: say.VaultUnlock(change), Next: vaultURL(v.Name)}, change.Warnings), err
+		return withWarnings(form.Outcome{Notice: phrase.Of(say.VaultUnlock(change)), Next: vaultURL(v.Name)}, change.Warnings), err
 	}
 	return &form.Form{
 		Title: "Unlock vault " + v.Name + "?", Button: "Unlock",
-		Intro: []string{
+		Intro: []phrase.Text{
 			"This removes the lock that a lost appliance has left, which otherwise expires after 30 minutes.",
 			"It takes 15 seconds. If that appliance is still at work in the vault, it stops.",
 		},
@@ -252,7 +253,7 @@ func (s *Server) stopIfCancelled(ctx context.Context, v control.Vault) error {
 
 func (s *Server) stopVaultWork(v control.Vault) *form.Form {
 	return &form.Form{
-		Title: "Stop checking or pruning vault " + v.Name + "?", Button: "Stop", Intro: []string{"Nothing is lost."},
+		Title: "Stop checking or pruning vault " + v.Name + "?", Button: "Stop", Intro: []phrase.Text{"Nothing is lost."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			return form.Done("Stopped the work on vault %s.", v.Name), s.API.CheckVault(ctx, control.CheckVault{Vault: v.Name, Cancel: true}, nil)
 		},
@@ -293,7 +294,7 @@ func (s *Server) recoverFromVault(r *http.Request) (*form.Form, error) {
 		result.Next = link(vaultURL(change.Vault.Name), "do", "recover")
 		result.Hints = hint.List{step.Recover()}
 		if !change.LastWrittenAt.IsZero() {
-			result.Details = append(result.Details, "Its newest restore point is from "+s.locale().When(change.LastWrittenAt)+".")
+			result.Details = append(result.Details, phrase.Sprintf("Its newest restore point is from %s.", s.locale().When(change.LastWrittenAt)))
 		}
 		return result, nil
 	}
@@ -301,7 +302,7 @@ func (s *Server) recoverFromVault(r *http.Request) (*form.Form, error) {
 	fields := slices.Concat(a.locationFields(), []*form.Field{key}, a.credentialFields(), []*form.Field{asOf, incomplete})
 	return &form.Form{
 		Title: "Recover from a vault", Button: "Open the vault",
-		Intro: []string{
+		Intro: []phrase.Text{
 			"Enter the location and the key from the recovery sheet. You see what the vault holds before anything changes.",
 			"If an attacker has emptied the vault, set “As of” under the advanced settings.",
 		},

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/seq"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
 	"btrmesh/vault/sftp"
@@ -125,9 +125,6 @@ func (a *vaultAccess) hostKeyField() *form.Field {
 	}
 }
 
-// enterHostKey is the advice for a refusal that no form can turn into a question, because its job runs in the background.
-const enterHostKey = "if it is right, enter it as the host key"
-
 // askForHostKey asks whether the fingerprint that a server has shown is its own.
 func (a *vaultAccess) askForHostKey(refusal *problem.Error) *form.Question {
 	fingerprint := refusal.Args[problem.ArgHostKey]
@@ -140,8 +137,8 @@ func (a *vaultAccess) askForHostKey(refusal *problem.Error) *form.Question {
 		Text:  "It identifies the server. Your login is sent only after you confirm it.",
 		Param: form.AnswerParam(hostKeyInput), Answer: fingerprint,
 	}
-	for _, fact := range seq.Filter(refusal.Facts, func(fact string) bool { return fact != enterHostKey }) {
-		text, command, _ := strings.Cut(fact, ": ")
+	for _, fact := range refusal.Facts[:len(refusal.Facts)-1] { // the button replaces the last
+		text, command, _ := strings.Cut(fact.String(), ": ")
 		q.Advice = append(q.Advice, form.Advice{Text: say.Capital(text), Command: command})
 	}
 	known, _ := sftp.ParseLocation(a.knownLocation) // the zero value for another kind of storage
@@ -154,11 +151,13 @@ func (a *vaultAccess) askForHostKey(refusal *problem.Error) *form.Question {
 
 // askToInstallKey shows the public key that a server does not accept yet. It returns nil for a refused password.
 func askToInstallKey(refusal *problem.Error) *form.Question {
-	if refusal.Args[problem.ArgPublicKey] == "" || len(refusal.Facts) < 2 {
+	if refusal.Args[problem.ArgPublicKey] == "" || len(refusal.Facts) < 3 {
 		return nil
 	}
 	return &form.Question{
-		Title: "Add this key on the server", Text: refusal.Msg + " " + say.Capital(refusal.Facts[0]), Code: refusal.Facts[1:],
+		Title: "Add this key on the server", Text: phrase.Sprintf("%s %s", refusal.Msg, say.Capital(refusal.Facts[0].String())),
+		Code: phrase.Strings(refusal.Facts[1 : len(refusal.Facts)-1]), // the last is about flags
+
 		Advice: []form.Advice{{Text: "To log in with a password instead, enter it below"}}, Button: "Try again",
 	}
 }

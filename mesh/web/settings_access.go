@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
@@ -91,7 +92,7 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 	}
 	f := &form.Form{
 		Title: "Set a password", Button: "Save password", Fields: []*form.Field{wanted, repeated},
-		Intro: []string{"This logs out every browser, including this one. You then log in with the new password."},
+		Intro: []phrase.Text{"This logs out every browser, including this one. You then log in with the new password."},
 	}
 	if stored.Password.Hash != nil {
 		f.Title = "Change the password"
@@ -157,7 +158,7 @@ func (s *Server) changeListen(r *http.Request) (*form.Form, error) {
 	before := request()
 	return &form.Form{
 		Title: "Change the address of the web UI", Button: "Change address", Edits: true, Fields: fields,
-		Warn: func(context.Context) ([]string, error) {
+		Warn: func(context.Context) ([]phrase.Text, error) {
 			if request() == before {
 				return nil, nil
 			}
@@ -181,7 +182,7 @@ func parsePort(_, text string) (string, error) {
 }
 
 // listenWarnings says who loses access with a new address, and how to get it back.
-func (s *Server) listenWarnings(req control.SetWebListen, now shownAccess) ([]string, error) {
+func (s *Server) listenWarnings(req control.SetWebListen, now shownAccess) ([]phrase.Text, error) {
 	address := req.Listen
 	if address != off && !isLocal(address) && !now.HasPassword {
 		return nil, problem.Errorf(fail.WebPasswordNeeded(address).Code, "the web UI needs a password first. Set one under Access.")
@@ -196,15 +197,16 @@ func (s *Server) listenWarnings(req control.SetWebListen, now shownAccess) ([]st
 	host, _, _ := net.SplitHostPort(address) // checkListen has accepted it
 	switch {
 	case host == anyHost && !req.OnlyNearby:
-		return []string{"Anyone who can reach this appliance gets the login page. The new address is " + s.urlOf(address), undo}, nil
+		return []phrase.Text{phrase.Sprintf("Anyone who can reach this appliance gets the login page. The new address is %s", s.urlOf(address)), phrase.Of(undo)}, nil
 	case req.OnlyNearby && !now.OnlyNearby && !now.IsLocal:
-		return []string{"This locks out the computers on other networks. The new address is " + s.urlOf(address), undo}, nil
+		return []phrase.Text{phrase.Sprintf("This locks out the computers on other networks. The new address is %s", s.urlOf(address)), phrase.Of(undo)}, nil
 	case address == off:
-		return []string{"This locks everyone out of the web UI, including you. Copying and alerts continue.", undo}, nil
+		return []phrase.Text{"This locks everyone out of the web UI, including you. Copying and alerts continue.", phrase.Of(undo)}, nil
 	case isLocal(address) && !now.IsLocal:
-		return []string{"This locks out every other computer, probably including yours. The new address is " + s.urlOf(address), undo}, nil
+		return []phrase.Text{phrase.Sprintf("This locks out every other computer, probably including yours. The new address is %s",
+			s.urlOf(address)), phrase.Of(undo)}, nil
 	}
-	return []string{"The present address stops working, also for a proxy or tunnel. The new one is " + s.urlOf(address), undo}, nil
+	return []phrase.Text{phrase.Sprintf("The present address stops working, also for a proxy or tunnel. The new one is %s", s.urlOf(address)), phrase.Of(undo)}, nil
 }
 
 // moveSoon changes the address in the background, because that ends all requests.

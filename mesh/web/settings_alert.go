@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/core/control"
@@ -82,7 +83,7 @@ func (s *Server) channelForm(title string, req *control.AddAlertChannel, fields 
 func (s *Server) removeChannel(r *http.Request) (*form.Form, error) {
 	req := control.RemoveAlertChannel{Name: param(r, "channel")}
 	f := form.OneButton("Remove channel", s.API.RemoveAlertChannel, req)
-	f.Intro = []string{req.Name + " will receive no more alerts. To add it again, you need its URL or password."}
+	f.Intro = []phrase.Text{phrase.Sprintf("%s will receive no more alerts. To add it again, you need its URL or password.", req.Name)}
 	f.Danger = true
 	return f, nil
 }
@@ -99,7 +100,7 @@ func (s *Server) snooze(r *http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Snooze alerts", Button: "Snooze",
-		Intro: []string{"The status does not change. Problems that still last are sent when the snooze ends."},
+		Intro: []phrase.Text{"The status does not change. Problems that still last are sent when the snooze ends."},
 		Fields: []*form.Field{
 			{Name: "for", Label: "Duration", Default: "1 day", Help: "For example 2 hours or 1 week.", Read: form.Into(&req.Seconds, seconds)},
 			{

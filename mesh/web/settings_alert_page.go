@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -69,11 +70,11 @@ func (s *Server) sendTestAlert(*http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Send a test alert", Button: "Send test alert",
-		Intro: []string{"Every channel receives a message, even during a snooze."},
+		Intro: []phrase.Text{"Every channel receives a message, even during a snooze."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			channels, err := s.TestAlerts(ctx, control.None{})
 			if err == nil {
-				return form.Outcome{Notice: "Sent a test alert by " + strings.Join(channels, ", "), Details: []string{"Check that it arrived."}}, nil
+				return form.Outcome{Notice: phrase.Sprintf("Sent a test alert by %s", strings.Join(channels, ", ")), Details: []phrase.Text{"Check that it arrived."}}, nil
 			}
 			alerts, listErr := s.API.Alerts(ctx, control.None{})
 			if listErr == nil && slices.ContainsFunc(alerts.Channels, func(c control.AlertChannel) bool { return c.Problem != "" }) {

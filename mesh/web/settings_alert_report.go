@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
@@ -48,7 +49,7 @@ func (s *Server) setReport(r *http.Request) (*form.Form, error) {
 
 func (s *Server) sendReport(*http.Request) (*form.Form, error) {
 	return &form.Form{
-		Title: "Send a report", Button: "Send report now", Intro: []string{"Every channel that gets reports receives an extra one."},
+		Title: "Send a report", Button: "Send report now", Intro: []phrase.Text{"Every channel that gets reports receives an extra one."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			channels, err := s.API.SendAlertReport(ctx, control.None{})
 			return form.Done("Sent a report by %s", strings.Join(channels, ", ")), err

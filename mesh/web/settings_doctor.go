@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 )
@@ -26,8 +27,8 @@ func (s *Server) doctor(r *http.Request) (any, error) {
 	}
 	// The first finding about the shares is the verdict, whose headline counts them as the other pages do.
 	i := slices.IndexFunc(checks, func(c control.Check) bool { return c.Name == protectionCheck })
-	if i >= 0 && st.Verdict.Headline != "" && checks[i].Text == st.Verdict.Text+"." {
-		checks[i].Text = st.Verdict.Headline + "."
+	if i >= 0 && st.Verdict.Headline != "" && checks[i].Text.String() == st.Verdict.Text+"." {
+		checks[i].Text = phrase.Sprintf("%s.", st.Verdict.Headline)
 	}
 	notices, err := s.API.Notices(r.Context(), control.None{})
 	return shownDoctor{checks, seq.Filter(notices, func(n control.Notice) bool { return n.Dismissed })}, err
@@ -46,7 +47,7 @@ var checkTitles = map[string]string{
 
 // finding holds the results of a check that are equally bad.
 type finding struct {
-	Texts []string
+	Texts []phrase.Text
 	Fixes hint.List
 	Title string
 	Tone  tone

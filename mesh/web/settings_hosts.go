@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/web/form"
 	"btrmesh/state"
@@ -89,7 +90,7 @@ func (s *Server) changeHosts(*http.Request) (*form.Form, error) {
 	var hosts []string
 	return &form.Form{
 		Title: "Change the names of the web UI", Button: "Save names", Edits: true,
-		Intro: []string{"IP addresses always work, and so does this appliance's own name in the local network."},
+		Intro: []phrase.Text{"IP addresses always work, and so does this appliance's own name in the local network."},
 		Fields: []*form.Field{{
 			Name: "hosts", Label: "Other names", Kind: form.LinesField, Value: strings.Join(stored.Hosts, "\n"), Read: form.Into(&hosts, parseHosts),
 			Help: "One per line, such as nas.example.org. For a reverse proxy, add its port unless that is 80 or 443.",

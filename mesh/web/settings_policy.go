@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -37,8 +38,9 @@ type shownPolicyPage struct {
 
 // shortage is one reason for which shares have too few copies.
 type shortage struct {
-	Reason, Shares string
-	Hints          hint.List
+	Reason phrase.Text
+	Shares string
+	Hints  hint.List
 }
 
 // ownSettings is a copy whose settings do not all come from its policy.
@@ -107,7 +109,7 @@ func countSelected(policies []control.Policy) (all, lacking int64) {
 
 // shortagesOf groups the shares that have too few places by the reason.
 func shortagesOf(p control.Policy) (list []shortage) {
-	byReason := map[string][]control.PolicyShare{}
+	byReason := map[phrase.Text][]control.PolicyShare{}
 	for _, share := range seq.Filter(p.Selected, func(share control.PolicyShare) bool { return share.Shortage != "" }) {
 		byReason[share.Shortage] = append(byReason[share.Shortage], share)
 	}
@@ -130,7 +132,7 @@ func otherSettings(p control.Policy) (facts []control.Fact) {
 	e := editSettings(p.TaskSettings, false)
 	for _, f := range e.fields {
 		if f.Kind != form.KeepField && !slices.Contains(e.schedules, f) {
-			facts = append(facts, control.Fact{Name: f.Label, Text: f.Value})
+			facts = append(facts, control.Fact{Name: f.Label, Text: phrase.Of(f.Value)})
 		}
 	}
 	facts = append(facts, ignoreFacts(p.TaskSettings)...)
@@ -138,7 +140,7 @@ func otherSettings(p control.Policy) (facts []control.Fact) {
 		facts = append(facts, replaceAfterFact(p))
 	}
 	if len(p.Holders) > 0 {
-		facts = append(facts, control.Fact{Name: "Trusted appliances", Text: strings.Join(p.Holders, ", ")})
+		facts = append(facts, control.Fact{Name: "Trusted appliances", Text: phrase.Of(strings.Join(p.Holders, ", "))})
 	}
 	return facts
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -135,12 +136,12 @@ func (s *Server) addPolicy(r *http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Protect shares", Button: "Protect shares", Fields: append([]*form.Field{name}, fields...),
-		Intro: []string{"A policy keeps copies of your shares up to date, including the shares nested in them."},
+		Intro: []phrase.Text{"A policy keeps copies of your shares up to date, including the shares nested in them."},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := add(ctx, dryRun)
 			return s.describePolicyChange(change), err
 		},
-		Warn: func(context.Context) ([]string, error) { return e.warnings(), nil },
+		Warn: func(context.Context) ([]phrase.Text, error) { return phrase.Each(e.warnings()), nil },
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := add(ctx, control.Dry{})
 			return policyAdded(change), err
@@ -158,7 +159,7 @@ func proposedPolicyName(existing []control.Policy) string {
 }
 
 func policyAdded(change control.PolicyChange) form.Outcome {
-	return form.Outcome{Notice: "Added policy " + change.Policy.Name, Next: policyURL(change.Policy.Name)}
+	return form.Outcome{Notice: phrase.Sprintf("Added policy %s", change.Policy.Name), Next: policyURL(change.Policy.Name)}
 }
 
 func (s *Server) editPolicy(r *http.Request) (*form.Form, error) {
@@ -179,7 +180,8 @@ func (s *Server) editPolicy(r *http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Settings of policy " + p.Name, Button: "Save", Edits: true, Fields: fields,
-		Intro: []string{"These settings apply to " + s.locale().policyScope(p) + ". A share that you have given a longer history keeps it."},
+		Intro: []phrase.Text{phrase.Sprintf("These settings apply to %s. A share that you have given a longer history keeps it.",
+			s.locale().policyScope(p))},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := edit(ctx, dryRun)
 			if err != nil {
@@ -187,9 +189,9 @@ func (s *Server) editPolicy(r *http.Request) (*form.Form, error) {
 			}
 			return s.locale().describePolicyEdit(p, change), nil
 		},
-		Warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]phrase.Text, error) {
 			change, err := edit(ctx, dryRun)
-			return append(e.warnings(), s.policyLosses(change)...), err
+			return phrase.Each(append(e.warnings(), s.policyLosses(change)...)), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := edit(ctx, control.Dry{})
@@ -232,14 +234,14 @@ func (s *Server) removePolicy(r *http.Request) (*form.Form, error) {
 	req := control.RemovePolicy{Policy: param(r, "policy")}
 	return &form.Form{
 		Title: "Remove policy " + req.Policy + "?", Button: "Remove policy", Danger: true,
-		Intro: []string{
+		Intro: []phrase.Text{
 			"Its shares are no longer copied, unless you keep its tasks. No copy or restore point is deleted.",
 			"To undo this, add the policy again.",
 		},
 		Fields: []*form.Field{form.Checkbox("keep-tasks", "Keep its tasks running", &req.KeepTasks)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RemovePolicy(ctx, req)
-			return form.Outcome{Notice: "Removed policy " + req.Policy, Next: "/policies"}, err
+			return form.Outcome{Notice: phrase.Sprintf("Removed policy %s", req.Policy), Next: "/policies"}, err
 		},
 	}, nil
 }
@@ -248,12 +250,12 @@ func (s *Server) apply(*http.Request) (*form.Form, error) {
 	var document string
 	return &form.Form{
 		Title: "Apply a configuration", Button: "Apply",
-		Intro: []string{"Paste the content of an exported file. You see the changes before they apply. Whatever the file omits stays as it is."},
+		Intro: []phrase.Text{"Paste the content of an exported file. You see the changes before they apply. Whatever the file omits stays as it is."},
 		Fields: []*form.Field{{
 			Name: "toml", Label: "Configuration", Kind: form.LinesField, Read: form.Into(&document, form.Verbatim),
 			Codes: []string{problem.CodeUsage},
 		}},
-		Warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]phrase.Text, error) {
 			would, err := s.API.Apply(ctx, control.Apply{TOML: document, Dry: dryRun})
 			l := s.locale()
 			facts := slices.Concat(would.Changes, l.placementFacts(would.Placed), l.historyFacts(l.EditedHistory(would.History)))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
@@ -66,9 +67,9 @@ func newFacts(before, after []control.Fact) []control.Fact {
 func (l locale) changedRules(before, after control.Policy, withSettings bool) []control.Fact {
 	rules := func(p control.Policy) []control.Fact {
 		shown := l.showPolicy(p)
-		facts := []control.Fact{{Name: "shares", Text: shown.Selection}, {Name: "places", Text: shown.Targets}, replaceAfterFact(p)}
+		facts := []control.Fact{{Name: "shares", Text: phrase.Of(shown.Selection)}, {Name: "places", Text: phrase.Of(shown.Targets)}, replaceAfterFact(p)}
 		if withSettings {
-			facts = slices.Concat(facts, []control.Fact{{Name: "schedule", Text: l.Every(p.TaskSettings)}}, describeSettings(p.TaskSettings, false))
+			facts = slices.Concat(facts, []control.Fact{{Name: "schedule", Text: phrase.Of(l.Every(p.TaskSettings))}}, describeSettings(p.TaskSettings, false))
 		}
 		return facts
 	}
@@ -76,7 +77,7 @@ func (l locale) changedRules(before, after control.Policy, withSettings bool) []
 }
 
 func replaceAfterFact(p control.Policy) control.Fact {
-	return control.Fact{Name: "Replace a place after", Text: spellDuration(input.SecondsText(p.ReplaceAfterSeconds))}
+	return control.Fact{Name: "Replace a place after", Text: phrase.Of(spellDuration(input.SecondsText(p.ReplaceAfterSeconds)))}
 }
 
 func selectedNames(p control.Policy) []string {
@@ -85,14 +86,14 @@ func selectedNames(p control.Policy) []string {
 
 func (l locale) protectsFact(p control.Policy) control.Fact {
 	selected := selectedNames(p)
-	return control.Fact{Name: "protects", Text: l.Count(int64(len(selected)), "share") + say.Prefixed(": ", someNames(selected))}
+	return control.Fact{Name: "protects", Text: phrase.Sprintf("%s%s", l.Count(int64(len(selected)), "share"), say.Prefixed(": ", someNames(selected)))}
 }
 
 // policyEffects lists the copies that a change starts and stops, and the problems that the policy did not have before.
 func (l locale) policyEffects(before control.Policy, change control.PolicyChange) []control.Fact {
 	facts := slices.Concat(l.placementFacts(change.Placed), l.loadFacts(change), newFacts(shortageFacts(before), shortageFacts(change.Policy)))
 	if len(change.Archived) > 0 {
-		facts = append(facts, control.Fact{Name: "stops", Text: someNames(change.Archived) + ". The copies are kept."})
+		facts = append(facts, control.Fact{Name: "stops", Text: phrase.Sprintf("%s. The copies are kept.", someNames(change.Archived))})
 	}
 	return slices.Concat(facts, say.IgnoredFiles(change.Ignored, l.Amount),
 		say.Warnings(change.Caveats))
@@ -104,7 +105,7 @@ func (l locale) loadFacts(change control.PolicyChange) []control.Fact {
 
 func shortageFacts(p control.Policy) (facts []control.Fact) {
 	for _, s := range shortagesOf(p) {
-		facts = append(facts, control.Fact{Name: "too few copies", Text: s.Shares + ": " + s.Reason})
+		facts = append(facts, control.Fact{Name: "too few copies", Text: phrase.Sprintf("%s: %s", s.Shares, s.Reason)})
 	}
 	return facts
 }
@@ -120,7 +121,7 @@ func (l locale) placementFacts(placed []control.Placement) (facts []control.Fact
 	for _, place := range slices.Sorted(maps.Keys(shares)) {
 		names := sharecount.Names(shares[place], sharecount.OfPlacement)
 		text := fmt.Sprintf("%s to %s, about %s", someNames(names), l.Target(place), l.Amount(bytes[place]))
-		facts = append(facts, control.Fact{Name: "new copies", Text: text})
+		facts = append(facts, control.Fact{Name: "new copies", Text: phrase.Of(text)})
 	}
 	return facts
 }
@@ -132,10 +133,10 @@ func skippedFacts(p control.Policy) (facts []control.Fact) {
 		shares[s.Reason] = append(shares[s.Reason], s.Share)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(shares)) {
-		facts = append(facts, control.Fact{Name: "left out", Text: someNames(shares[reason]) + ": " + reason})
+		facts = append(facts, control.Fact{Name: "left out", Text: phrase.Sprintf("%s: %s", someNames(shares[reason]), reason)})
 	}
 	for _, pattern := range p.Unmatched {
-		facts = append(facts, control.Fact{Name: "note", Text: fmt.Sprintf("No share matches “%s” at present", pattern)})
+		facts = append(facts, control.Fact{Name: "note", Text: phrase.Sprintf("No share matches “%s” at present", pattern)})
 	}
 	return facts
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -48,7 +49,7 @@ func (s *Server) acceptCopies(r *http.Request) (*form.Form, error) {
 	}
 	return &form.Form{
 		Title: "Accept copies on " + s.API.Name(), Button: "Accept copies", Fields: []*form.Field{source, pool},
-		Intro: []string{"The other appliance can then store copies here. It cannot read or change your shares."},
+		Intro: []phrase.Text{"The other appliance can then store copies here. It cannot read or change your shares."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.AllowPool(ctx, req)
 			return form.Done("Pool %s accepts copies from %s.", req.Pool, req.Appliance), err
@@ -83,11 +84,11 @@ func (s *Server) testRestore(r *http.Request) (*form.Form, error) {
 		if err != nil {
 			return form.Outcome{}, err
 		}
-		return form.Outcome{Notice: "The restored file matches the original", Details: []string{"You can delete " + test.To + "."}}, nil
+		return form.Outcome{Notice: "The restored file matches the original", Details: []phrase.Text{phrase.Sprintf("You can delete %s.", test.To)}}, nil
 	}
 	f := &form.Form{
 		Title: "Restore a test file", Button: "Restore and compare", Fields: []*form.Field{share},
-		Intro: []string{
+		Intro: []phrase.Text{
 			"This fetches one small file from its copy, saves it under a new name and compares it with the original. Nothing is overwritten.",
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
@@ -101,16 +102,16 @@ func (s *Server) testRestore(r *http.Request) (*form.Form, error) {
 		f.Previewed = planned.To
 		l := s.locale()
 		return []control.Fact{
-			{Name: "file", Text: planned.Path + ", " + l.Amount(planned.SizeBytes)},
-			{Name: "from", Text: l.Target(planned.Location) + ", as it was " + l.When(planned.TakenAt)},
-			{Name: "saved as", Text: planned.To},
+			{Name: "file", Text: phrase.Sprintf("%s, %s", planned.Path, l.Amount(planned.SizeBytes))},
+			{Name: "from", Text: phrase.Sprintf("%s, as it was %s", l.Target(planned.Location), l.When(planned.TakenAt))},
+			{Name: "saved as", Text: phrase.Of(planned.To)},
 		}, nil
 	}
-	f.Warn = func(ctx context.Context) ([]string, error) {
+	f.Warn = func(ctx context.Context) ([]phrase.Text, error) {
 		if err := plan(ctx); err != nil || planned.To == r.PostFormValue(form.PreviewedParam) {
 			return nil, err
 		}
-		return []string{"the test would write " + planned.To + ", which the preview did not show."}, nil
+		return []phrase.Text{phrase.Sprintf("the test would write %s, which the preview did not show.", planned.To)}, nil
 	}
 	return f, nil
 }

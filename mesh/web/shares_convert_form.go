@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -14,7 +15,7 @@ func (s *Server) convertFolder(*http.Request) (*form.Form, error) {
 	var req control.ConvertFolder
 	return &form.Form{
 		Title: "Turn a folder into a share", Button: "Convert",
-		Intro: []string{"The folder keeps its path and its files. Stop the programs that use it first."},
+		Intro: []phrase.Text{"The folder keeps its path and its files. Stop the programs that use it first."},
 		Fields: []*form.Field{{
 			Name: "folder", Label: "Folder", Help: "Its full path, such as /tank/music.", Read: form.Into(&req.Path, form.Required),
 		}},
@@ -23,7 +24,7 @@ func (s *Server) convertFolder(*http.Request) (*form.Form, error) {
 			if err != nil {
 				return nil, err
 			}
-			facts := []control.Fact{{Name: "effect", Text: s.plannedEffect(would.Plan)[0]}}
+			facts := []control.Fact{{Name: "effect", Text: phrase.Of(s.plannedEffect(would.Plan)[0])}}
 			if would.Plan != nil {
 				facts = append(facts, would.Plan.Facts...)
 			}
@@ -35,8 +36,8 @@ func (s *Server) convertFolder(*http.Request) (*form.Form, error) {
 				if err != nil {
 					return form.Outcome{}, err
 				}
-				var out form.Outcome
-				out.Notice, out.Files = say.Converted(c)
+				notice, files := say.Converted(c)
+				out := form.Outcome{Notice: phrase.Of(notice), Files: files}
 				if !c.HasTask && !c.Unchanged {
 					out.Hints = hint.List{hint.Protect.For(c.Share)}
 				}

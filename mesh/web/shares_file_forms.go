@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -63,7 +64,7 @@ func (s *Server) restoreFile(r *http.Request) (*form.Form, error) {
 		return result, err
 	}
 	return &form.Form{
-		Title: "Restore " + path.Base(name), Button: "Restore", Intro: []string{intro},
+		Title: "Restore " + path.Base(name), Button: "Restore", Intro: []phrase.Text{phrase.Of(intro)},
 		Fields: fields,
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			req.SkipMoved = !withMoved && !req.Overwrite
@@ -85,7 +86,7 @@ func (l locale) undoRefill(r fileapi.FileRestore) []string {
 		return nil
 	}
 	folder := path.Join(r.SavedShare, r.SavedFolder)
-	saved := l.plain("snapshot " + r.SavedSnapshot)
+	saved := l.plain(phrase.Sprintf("snapshot %s", phrase.Snapshot(r.SavedSnapshot)))
 	return []string{"To undo this, roll all of " + folder + " back to the " + saved + ". It is kept for 7 days."}
 }
 
@@ -167,11 +168,11 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 		if err != nil {
 			return form.Outcome{Files: details}, err
 		}
-		return form.Outcome{Notice: "Restored " + s.locale().Number(int64(len(result.Restored))) + " of " + count, Files: details}, nil
+		return form.Outcome{Notice: phrase.Sprintf("Restored %s of %s", s.locale().Number(int64(len(result.Restored))), count), Files: details}, nil
 	}
 	return &form.Form{
 		Title: "Restore " + count, Button: "Restore", Fields: []*form.Field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
-		Intro:  append(intro, "Each goes to its original place. Files that exist stay as they are unless you choose to overwrite."),
+		Intro:  phrase.Each(append(intro, "Each goes to its original place. Files that exist stay as they are unless you choose to overwrite.")),
 		Submit: func(ctx context.Context) (form.Outcome, error) { return s.jobs.run(ctx, "Restoring "+count, restore) },
 	}, nil
 }
@@ -235,7 +236,7 @@ func (s *Server) checkRestore(ctx context.Context, req fileapi.RestoreFile) erro
 }
 
 func (l locale) restoredFiles(r fileapi.FileRestore) form.Outcome {
-	result := form.Outcome{Notice: say.FileRestored(r)}
+	result := form.Outcome{Notice: phrase.Of(say.FileRestored(r))}
 	if len(r.Deletions) == 0 {
 		result.Files = r.Missing
 	}

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -85,7 +86,7 @@ func (s *Server) measureFolders(r *http.Request) (*form.Form, error) {
 		err := s.API.MeasureFolders(ctx, req, func(sizes control.FolderSizes) error {
 			return j.follow(control.Operation{Step: s.locale().Count(sizes.Total.Files, "file"), DoneBytes: sizes.Total.Bytes})
 		})
-		return form.Outcome{Notice: "Measured the folders of " + name}, err
+		return form.Outcome{Notice: phrase.Sprintf("Measured the folders of %s", name)}, err
 	}
 	return &form.Form{Title: "Find the largest folders of " + name, Button: "Measure", Submit: func(ctx context.Context) (form.Outcome, error) {
 		result, err := s.jobs.run(ctx, "Measuring the folders of "+name, measure)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 )
@@ -26,8 +27,8 @@ type foundPage struct {
 
 	Moved      int64 // of the recent deletions, those that have only moved
 	ShowsMoved bool
-	CutShort   []string // shares that have more entries
-	Problems   []string // sentences about shares that were not searched
+	CutShort   []string      // shares that have more entries
+	Problems   []phrase.Text // sentences about shares that were not searched
 }
 
 // foundFolder is a folder with its entries in the result.
@@ -58,7 +59,7 @@ func (s *Server) found(r *http.Request) (any, error) {
 			p.CutShort = append(p.CutShort, answer.Share)
 		}
 		if answer.Problem != "" {
-			p.Problems = append(p.Problems, answer.Share+" was not fully searched: "+answer.Problem)
+			p.Problems = append(p.Problems, phrase.Sprintf("%s was not fully searched: %s", answer.Share, answer.Problem))
 		}
 		if p.Words == "" { // a search says where each match is now
 			stayed := seq.Filter(answer.Entries, func(e fileapi.FileEntry) bool { return e.MovedTo == "" })

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
@@ -45,7 +46,7 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
 	req := acknowledgementOf(r)
 	return &form.Form{
 		Title: "End the warning on " + s.API.Name() + "?", Button: "End the warning",
-		Intro: []string{"Do this if you made the mass change yourself, or have rolled it back."},
+		Intro: []phrase.Text{"Do this if you made the mass change yourself, or have rolled it back."},
 		Explain: func(ctx context.Context) (*form.Consequences, error) {
 			would, err := s.API.Acknowledge(ctx, control.Acknowledge{Shares: req.Shares, From: req.From, Dry: dryRun})
 			if err != nil {
@@ -55,9 +56,9 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := form.Done("Ended the warning about %s.", s.plain(someNames(sharecount.WithoutParts(ended.Shares, ended.Parts))))
-			result.Details = remainingWarnings(ended)
-			result.Hints = hint.Texts(ended.Undecided...)
+			result := form.Done("Ended the warning about %s.", s.locale().namesOfCopies(sharecount.WithoutParts(ended.Shares, ended.Parts)))
+			result.Details = phrase.Each(remainingWarnings(ended))
+			result.Hints = ended.Undecided
 			if len(req.Shares) > 0 { // the overview offers only to end all warnings there
 				for _, holder := range ended.Elsewhere {
 					result.Hints = append(result.Hints, s.acknowledgeOn(holder, req.Shares))

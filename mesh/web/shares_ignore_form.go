@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -66,7 +67,7 @@ func ignoreFacts(settings task.Settings) []control.Fact {
 	if !settings.IgnoresFiles() {
 		return nil
 	}
-	return []control.Fact{{Name: setting.Ignore.Label, Text: settings.Filter().String()}}
+	return []control.Fact{{Name: setting.Ignore.Label, Text: phrase.Of(settings.Filter().String())}}
 }
 
 // ignoreOwner is the task or policy whose patterns a form edits.
@@ -91,7 +92,7 @@ func (s *Server) ignoreFiles(r *http.Request) (*form.Form, error) {
 		return &form.Form{
 			Title: "Leave files out of " + strings.Replace(t.TargetPool, "/", " ", 1), Button: "Save", Edits: true,
 			Fields: []*form.Field{e.offerIgnore()},
-			Intro:  []string{"This applies to new copies of " + owner.scope + ". Existing restore points keep their files."},
+			Intro:  []phrase.Text{phrase.Sprintf("This applies to new copies of %s. Existing restore points keep their files.", owner.scope)},
 			DryRun: func(ctx context.Context) ([]control.Fact, error) { return edit(ctx, dryRun) },
 			Submit: func(ctx context.Context) (form.Outcome, error) {
 				facts, err := edit(ctx, control.Dry{})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/api"
@@ -61,7 +62,7 @@ func (s *Server) shareForm(f *form.Form, m move, selection form.ShareSelection, 
 				return form.Outcome{}, failure
 			}
 			result := describe(last).outcome()
-			result.Notice = m.notice
+			result.Notice = phrase.Of(m.notice)
 			if err != nil {
 				return form.Outcome{}, err
 			}
@@ -107,7 +108,7 @@ func (s *Server) rollBack(r *http.Request) (*form.Form, error) {
 		return nil, problem.Usage("unknown state %q.", shell.Plain(state))
 	}
 	req := control.Rollback{BeforeAlarm: state == stateBeforeAlarm, Undo: state == stateUndo, Resume: state == stateResume}
-	f := &form.Form{Title: texts.title, Intro: []string{texts.intro}, Button: texts.button}
+	f := &form.Form{Title: texts.title, Intro: []phrase.Text{phrase.Of(texts.intro)}, Button: texts.button}
 	if state == stateAtTime {
 		given := r.URL.Query().Get("to") // a link has chosen it
 		f.Fields = append(f.Fields, &form.Field{
@@ -260,28 +261,28 @@ func (s *Server) takeOverForm(r *http.Request, f *form.Form, m move, call takeOv
 func (s *Server) failOver(r *http.Request) (*form.Form, error) {
 	return s.takeOverForm(r, &form.Form{
 		Title: "Fail over to " + s.API.Name() + "?", Button: "Fail over",
-		Intro: []string{"The copies of another appliance's shares become live shares here."},
+		Intro: []phrase.Text{"The copies of another appliance's shares become live shares here."},
 	}, move{title: "Failing over", notice: "The failover is complete.", canRename: true}, s.API.Failover)
 }
 
 func (s *Server) undoFailover(r *http.Request) (*form.Form, error) {
 	return s.takeOverForm(r, &form.Form{
 		Title: "Undo the failover?", Button: "Undo failover",
-		Intro: []string{"The shares on the other appliance stay in use. To keep the work that was done here, hand over instead."},
+		Intro: []phrase.Text{"The shares on the other appliance stay in use. To keep the work that was done here, hand over instead."},
 	}, move{title: "Undoing the failover", notice: "The failover was undone.", isUndo: true}, s.API.UndoFailover)
 }
 
 func (s *Server) failBack(r *http.Request) (*form.Form, error) {
 	return s.takeOverForm(r, &form.Form{
 		Title: "Fail back to " + s.API.Name() + "?", Button: "Fail back",
-		Intro: []string{"This takes shares back from the appliance that has stood in."},
+		Intro: []phrase.Text{"This takes shares back from the appliance that has stood in."},
 	}, move{title: "Failing back", notice: "The failback is complete."}, s.API.Failback)
 }
 
 func (s *Server) handOverShares(r *http.Request) (*form.Form, error) {
 	return s.handoverForm(r, &form.Form{
 		Title: "Hand shares over?", Button: "Hand over",
-		Intro: []string{"This is the first step of a planned failover or a failback. It makes sure that no change is lost."},
+		Intro: []phrase.Text{"This is the first step of a planned failover or a failback. It makes sure that no change is lost."},
 	}, move{title: "Handing over", notice: "The handover is complete."}, control.HandOverShares{})
 }
 
@@ -291,14 +292,14 @@ func (s *Server) undoHandover(r *http.Request) (*form.Form, error) {
 	}
 	return s.shareForm(&form.Form{
 		Title: "Undo the handover?", Button: "Undo handover",
-		Intro: []string{"This works until the other appliance has taken the shares over."},
+		Intro: []phrase.Text{"This works until the other appliance has taken the shares over."},
 	}, move{title: "Undoing the handover", notice: "The handover was undone."}, form.SelectionOf(r.Form), work), nil
 }
 
 func (s *Server) leaveShares(r *http.Request) (*form.Form, error) {
 	return s.handoverForm(r, &form.Form{
 		Title: "Leave the shares there for good?", Button: "Leave for good",
-		Intro: []string{"This ends a failover without a failback. The shares on the other appliance stay in use."},
+		Intro: []phrase.Text{"This ends a failover without a failback. The shares on the other appliance stay in use."},
 	}, move{title: "Ending the failover", notice: "The failover has ended."}, control.HandOverShares{ForGood: true})
 }
 

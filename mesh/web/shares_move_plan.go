@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -53,7 +54,7 @@ func (p movePlan) consequences(selection form.ShareSelection) *form.Consequences
 		result.Identity = append(result.Identity, fmt.Sprintf("%q %s %t", address, p.stateIdentity(c), c.Error == nil))
 	}
 	for _, caution := range result.Cautions {
-		result.Identity = append(result.Identity, figures.ReplaceAllString(caution, ""))
+		result.Identity = append(result.Identity, figures.ReplaceAllString(caution.String(), ""))
 	}
 	slices.Sort(result.Identity)
 	selection.Offered = slices.Concat(selection.Offered, p.Offered)
@@ -78,15 +79,10 @@ func (p movePlan) stateIdentity(c control.ShareChange) string {
 	return ""
 }
 
-func (p movePlan) cautions() []string {
+func (p movePlan) cautions() hint.List {
 	list := slices.Clone(p.Warnings)
 	for _, c := range p.Shares {
 		list = append(list, c.Warnings...)
-	}
-	for i, warning := range list {
-		if choice, namesFlag := strings.CutSuffix(warning, " with --to"); namesFlag {
-			list[i] = choice + " on the page of the share, and roll back to it"
-		}
 	}
 	return list
 }
@@ -95,7 +91,7 @@ func (p movePlan) cautions() []string {
 func (p movePlan) note(c control.ShareChange) string {
 	switch {
 	case c.Error != nil:
-		return sentence(c.Error.Msg)
+		return sentence(p.plain(c.Error.Msg))
 	case c.Unchanged:
 		return "Needs no change"
 	}
@@ -236,33 +232,34 @@ func (p movePlan) undo() string {
 
 // outcome describes the result, apart from its notice.
 func (p movePlan) outcome() form.Outcome {
-	result := form.Outcome{Hints: slices.Concat(hint.Texts(p.cautions()...), p.Next)}
+	result := form.Outcome{Hints: slices.Concat(p.cautions(), p.Next)}
 	if p.Kind == control.KindHandover { // the overview has the next steps, and drops them once the other appliance has acted
-		result = form.Outcome{Hints: hint.Texts(p.cautions()...), Next: "/"}
+		result = form.Outcome{Hints: p.cautions(), Next: "/"}
 	}
 	for _, c := range p.Shares {
 		result.Details = append(result.Details, p.result(c))
 	}
 	if pin := p.pin(); pin != "" {
-		result.Details = append(result.Details, "The previous state is a restore point that is "+pin+".")
+		result.Details = append(result.Details, phrase.Sprintf("The previous state is a restore point that is %s.", pin))
 	}
 	return result
 }
 
 // result says what has happened to one share.
-func (p movePlan) result(c control.ShareChange) string {
+func (p movePlan) result(c control.ShareChange) phrase.Text {
 	switch {
 	case c.Error != nil:
-		return c.Subject() + ": " + c.Error.Msg
+		return phrase.Sprintf("%s: %s", c.Subject(), c.Error.Msg)
 	case c.Unchanged:
-		return c.Subject() + " needed no change."
+		return phrase.Sprintf("%s needed no change.", c.Subject())
 	case p.Kind == control.KindUndo:
-		return c.Subject() + " belongs to " + p.Peer + " again."
+		return phrase.Sprintf("%s belongs to %s again.", c.Subject(), p.Peer)
 	case p.Kind == control.KindHandover, p.Kind == control.KindLeave:
-		return c.Subject() + " is read-only here."
+		return phrase.Sprintf("%s is read-only here.", c.Subject())
 	case p.Kind == control.KindRollback:
-		return c.Subject() + " is as it was " + p.When(c.TakenAt) + "."
+		return phrase.Sprintf("%s is as it was %s.", c.Subject(), p.When(c.TakenAt))
 	default:
-		return c.Subject() + " is live" + say.Prefixed(" at ", c.Path) + ", as it was on " + p.Peer + " " + p.When(c.TakenAt) + "."
+		return phrase.Sprintf("%s is live%s, as it was on %s %s.",
+			c.Subject(), say.Prefixed(" at ", c.Path), p.Peer, p.When(c.TakenAt))
 	}
 }

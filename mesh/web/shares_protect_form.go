@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -67,20 +68,20 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 			if say.OnlyEditsCopies(change) {
 				return s.describeCopyEdits(change), nil
 			}
-			facts := slices.Concat([]control.Fact{{Name: "policy", Text: change.Policy.Name}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
+			facts := slices.Concat([]control.Fact{{Name: "policy", Text: phrase.Of(change.Policy.Name)}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
 			return append(facts, say.Uncopied(change)...), nil
 		},
-		Warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]phrase.Text, error) {
 			change, err := protect(ctx, dryRun)
-			return s.locale().pruningWarnings(change.History.Pruning()), err
+			return phrase.Each(s.locale().pruningWarnings(change.History.Pruning())), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := protect(ctx, control.Dry{})
 			if say.OnlyEditsCopies(change) {
-				return form.Outcome{Notice: "Saved the settings of " + share, Details: factLines(s.describeCopyEdits(change)), Next: "/shares"}, err
+				return form.Outcome{Notice: phrase.Sprintf("Saved the settings of %s", share), Details: factLines(s.describeCopyEdits(change)), Next: "/shares"}, err
 			}
 			return leadToSheet(form.Outcome{
-				Notice: "Policy " + change.Policy.Name + " protects " + share, Next: policyURL(change.Policy.Name),
+				Notice: phrase.Sprintf("Policy %s protects %s", change.Policy.Name, share), Next: policyURL(change.Policy.Name),
 			}, change), err
 		},
 	}, nil

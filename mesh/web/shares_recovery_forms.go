@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -24,7 +25,7 @@ func (s *Server) replaceAppliance(r *http.Request) (*form.Form, error) {
 	var req control.ReplaceAppliance
 	return &form.Form{
 		Title: "Replace a lost or reinstalled appliance", Button: "Replace", Danger: true,
-		Intro: []string{"Do this on each appliance that exchanged copies with it. You will be asked to confirm."},
+		Intro: []phrase.Text{"Do this on each appliance that exchanged copies with it. You will be asked to confirm."},
 		Fields: []*form.Field{{
 			Name: "lost", Label: "Lost appliance", Kind: form.SelectField, Options: sources, Read: form.Into(&req.Appliance, form.Required),
 			Help: "Appliances that have copies here, or receive copies from here.", Codes: []string{problem.CodeReplicaNotFound},
@@ -32,14 +33,14 @@ func (s *Server) replaceAppliance(r *http.Request) (*form.Form, error) {
 			Name: "successor", Label: "Successor", Kind: form.SelectField, Options: successors, Read: form.Into(&req.Successor, form.Verbatim),
 			Help: "If it is not paired yet, you get an invitation for it. It may have the old name.",
 		}},
-		Warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]phrase.Text, error) {
 			check := req
 			check.Dry = dryRun
 			would, err := s.API.ReplaceAppliance(ctx, check)
 			if err != nil {
 				return nil, err
 			}
-			return s.replacementEffects(would), nil
+			return phrase.Each(s.replacementEffects(would)), nil
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.ReplaceAppliance(ctx, req)
@@ -86,7 +87,7 @@ func (s *Server) joinAsSuccessor(r *http.Request) (*form.Form, error) {
 	}
 	f.Title = "Recover from another appliance"
 	f.Button = "Pair and show the plan"
-	f.Intro = []string{"On the other appliance, choose “It is lost” on the overview. That gives you the invitation."}
+	f.Intro = []phrase.Text{"On the other appliance, choose “It is lost” on the overview. That gives you the invitation."}
 	f.Fields = slices.DeleteFunc(f.Fields, func(one *form.Field) bool { return one.Name == "receive_into" })
 	return f, nil
 }
@@ -128,7 +129,7 @@ func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*for
 	fields, err := s.recoveryFields(r.Context(), &req)
 	f := &form.Form{
 		Title: "Recover onto " + s.API.Name(), Button: "Recover", Fields: fields,
-		Intro: []string{"This restores the shares of a dead disk or a lost appliance, with their tasks and policies. It overwrites no file."},
+		Intro: []phrase.Text{"This restores the shares of a dead disk or a lost appliance, with their tasks and policies. It overwrites no file."},
 	}
 	f.PlanRestore = func(ctx context.Context) (*form.RestorePreview, error) {
 		p, err := s.recoveryPlan(ctx, req)
@@ -170,7 +171,7 @@ func (l locale) addRecoverySteps(preview *form.RestorePreview, p control.Recover
 	for _, share := range p.Shares {
 		switch {
 		case share.Problem != "":
-			preview.Cautions = append(preview.Cautions, share.Share+" cannot be recovered: "+share.Problem)
+			preview.Cautions = append(preview.Cautions, hint.Say("%s cannot be recovered: %s", share.Share, share.Problem))
 			continue
 		case share.From == "":
 			present = append(present, share)
@@ -193,7 +194,7 @@ func (l locale) addRecoverySteps(preview *form.RestorePreview, p control.Recover
 		add("%s may write into pool %s: %s.", g.Appliance, g.Pool, l.Terms(&g.Grant))
 	}
 	for _, name := range p.Policies {
-		var rule string
+		var rule phrase.Text
 		if i := slices.IndexFunc(p.PolicyRules, func(policy control.Policy) bool { return policy.Name == name }); i >= 0 {
 			rule = " " + l.describeRule(p.PolicyRules[i])
 		}
@@ -202,21 +203,21 @@ func (l locale) addRecoverySteps(preview *form.RestorePreview, p control.Recover
 }
 
 // describeRule states everything that a policy does, because it comes from another machine's records.
-func (l locale) describeRule(p control.Policy) string {
+func (l locale) describeRule(p control.Policy) phrase.Text {
 	shown := l.showPolicy(p)
-	sentences := []string{
-		shown.Selection, shown.Targets + ", " + l.Every(p.TaskSettings), "Each copy keeps " + form.DescribeKeep(p.KeepTarget),
+	sentences := []phrase.Text{
+		phrase.Of(shown.Selection), phrase.Sprintf("%s, %s", shown.Targets, l.Every(p.TaskSettings)), phrase.Sprintf("Each copy keeps %s", form.DescribeKeep(p.KeepTarget)),
 	}
 	usual := describeSettings(defaultSettings(false), false)
 	for _, setting := range describeSettings(p.TaskSettings, false) {
-		if !slices.Contains(usual, setting) && setting.Text != form.DescribeKeep(p.KeepTarget) {
-			sentences = append(sentences, setting.Name+": "+setting.Text)
+		if !slices.Contains(usual, setting) && setting.Text.String() != form.DescribeKeep(p.KeepTarget) {
+			sentences = append(sentences, phrase.Sprintf("%s: %s", setting.Name, setting.Text))
 		}
 	}
 	if !p.Enabled {
 		sentences = append(sentences, "It is switched off")
 	}
-	return strings.Join(sentences, ". ") + "."
+	return phrase.Join(sentences, ". ") + "."
 }
 
 func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*form.Field, error) {
@@ -237,7 +238,7 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || len(p.Grants) > 0 || req.Scope.Disk != "":
 		return p, err
 	case len(p.Gaps) > 0:
-		e := problem.Errorf(problem.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
+		e := problem.Errorf(problem.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings.Strings(), "; "))
 		for _, gap := range p.Gaps {
 			if !gap.Hint.IsZero() {
 				e = e.Hint(gap.Hint)
@@ -254,7 +255,7 @@ func (s *Server) recoverFromDisk(*http.Request) (*form.Form, error) {
 	var dir string
 	return &form.Form{
 		Title: "Recover from a backup disk", Button: "Show the plan",
-		Intro: []string{"Mount the disk to which the lost appliance sent its copies. The recovery takes the disk over."},
+		Intro: []phrase.Text{"Mount the disk to which the lost appliance sent its copies. The recovery takes the disk over."},
 		Fields: []*form.Field{{
 			Name: "location", Label: "Mount point", Help: "For example /mnt/usb.", Read: form.Into(&dir, form.Required),
 		}},
@@ -283,7 +284,7 @@ func (s *Server) testRecovery(r *http.Request) (*form.Form, error) {
 	return &form.Form{
 		Title:  "Test a recovery" + say.Prefixed(" from ", s.locale().Target(req.Scope.Place)),
 		Button: "Start the test", Fields: append(fields, foreign...),
-		Intro: []string{
+		Intro: []phrase.Text{
 			"This restores every share from each place, one at a time, and discards it. Nothing else changes.",
 			"It transfers all data, and needs free space for the largest share.",
 		},
@@ -308,8 +309,8 @@ func (s *Server) runRecoveryTest(ctx context.Context, j *job, req control.Recove
 	result := form.Done("The recovery test has passed.")
 	err := s.API.TestRecovery(ctx, req, func(test control.RecoveryTest) error {
 		for _, place := range test.Places {
-			result.Details = slices.Concat(result.Details, []string{s.style().TestedPlace(place)}, place.Failures)
-			result.Hints = append(result.Hints, hint.Texts(place.Warnings...)...)
+			result.Details = slices.Concat(result.Details, []phrase.Text{s.style().TestedPlace(place)}, place.Failures)
+			result.Hints = append(result.Hints, place.Warnings...)
 		}
 		return j.follow(test.Operation)
 	})

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
@@ -32,14 +33,14 @@ func (s *Server) restoreShare(r *http.Request) (*form.Form, error) {
 		s.restorePointField(snapshots, &req.At), newShareField(rescueName(of.Share), &req.As))
 	return &form.Form{
 		Title: "Restore " + of.Share, Button: "Restore", Fields: append(fields, test),
-		Intro: []string{"This creates a new share. The live share and its copies are not changed."},
+		Intro: []phrase.Text{"This creates a new share. The live share and its copies are not changed."},
 		PlanRestore: func(ctx context.Context) (*form.RestorePreview, error) {
 			trial := req
 			trial.Test = false
 			trial.Dry = dryRun
 			var would job
 			err := s.API.RestoreShare(ctx, trial, would.follow)
-			return s.locale().previewOf(would.Operation().Restore, would.Operation().Warning), err
+			return s.locale().previewOf(would.Operation().Restore, would.Operation().WarningList...), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			if req.Test {

@@ -5,15 +5,16 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/seq"
+	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
 )
 
-// previewOf describes a plan, which may be nil. Empty warnings are left out.
-func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *form.RestorePreview {
-	p := &form.RestorePreview{Cautions: seq.Filter(warnings, func(w string) bool { return w != "" })}
+// previewOf describes a plan, which may be nil.
+func (l locale) previewOf(plan *control.RestorePlan, warnings ...hint.Hint) *form.RestorePreview {
+	p := &form.RestorePreview{Cautions: warnings}
 	if plan == nil {
 		return p
 	}
@@ -33,19 +34,15 @@ func (l locale) previewOf(plan *control.RestorePlan, warnings ...string) *form.R
 		text := fmt.Sprintf("This needs %s in pool %s, which has %s free.", l.Amount(space.NeedBytes), space.Pool, l.Amount(space.FreeBytes))
 		switch {
 		case !space.Fits():
-			p.Cautions = append(p.Cautions, text+" That is not enough.")
+			p.Cautions = append(p.Cautions, hint.Say("%s That is not enough.", text))
 		case space.NeedBytes > 0:
 			p.Steps = append(p.Steps, text)
 		}
 	}
 	for _, gap := range plan.Gaps {
-		place := gap.Appliance + say.Prefixed(":", gap.Pool)
-		unsearched := place + " was not searched"
-		namesIt := func(w string) bool {
-			return strings.Contains(w, unsearched) || strings.Contains(w, place+" was searched, but")
-		}
-		if !slices.ContainsFunc(warnings, namesIt) {
-			p.Cautions = append(p.Cautions, unsearched+": "+gap.Reason)
+		place := phrase.Place(gap.Appliance, gap.Pool)
+		if !slices.ContainsFunc(warnings, func(w hint.Hint) bool { return w.Lead.Mentions(place) }) {
+			p.Cautions = append(p.Cautions, hint.Say("%s was not searched: %s", place, gap.Reason))
 		}
 	}
 	return p

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
@@ -18,11 +19,11 @@ const maxNamedPoints = 5
 
 // retentionFacts says how often a task runs and what it keeps once it has run for long enough.
 func (l locale) retentionFacts(settings task.Settings, localOnly bool) []control.Fact {
-	facts := []control.Fact{{Name: "schedule", Text: say.Capital(l.Every(settings)) + ", if something changed"}}
+	facts := []control.Fact{{Name: "schedule", Text: phrase.Sprintf("%s, if something changed", say.Capital(l.Every(settings)))}}
 	if !localOnly {
-		facts = append(facts, control.Fact{Name: "kept in each copy", Text: l.outlook(settings.KeepTarget, settings)})
+		facts = append(facts, control.Fact{Name: "kept in each copy", Text: phrase.Of(l.outlook(settings.KeepTarget, settings))})
 	}
-	return append(facts, control.Fact{Name: "kept here", Text: l.outlook(settings.SourceRetention(), settings)})
+	return append(facts, control.Fact{Name: "kept here", Text: phrase.Of(l.outlook(settings.SourceRetention(), settings))})
 }
 
 // outlook describes what a retention policy keeps, such as "About 62 restore points, going back 5 months".
@@ -70,7 +71,7 @@ func (l locale) roomFacts(h *control.HistoryChange) (facts []control.Fact) {
 	for _, share := range h.Shares {
 		for _, at := range share.Places {
 			if answer, isMeasured := answers[at.Room]; isMeasured {
-				facts = append(facts, newFacts(facts, []control.Fact{{Name: "enough room", Text: fmt.Sprintf(answer, l.Target(at.Place))}})...)
+				facts = append(facts, newFacts(facts, []control.Fact{{Name: "enough room", Text: phrase.Sprintf(answer, l.Target(at.Place))}})...)
 			}
 		}
 	}
@@ -82,13 +83,13 @@ func (l locale) historyFacts(facts []control.Fact) []control.Fact {
 	facts = withoutHints(facts)
 	for i, f := range facts {
 		facts[i].Name = l.Target(f.Name)
-		facts[i].Text = l.names.ForPage(f.Text, l.When)
+		facts[i].Text = phrase.Of(l.names.ForPage(f.Text, l.When))
 	}
 	return facts
 }
 
 // lostHistory has a sentence for each period that no place keeps after a deletion.
-func (l locale) lostHistory(h *control.HistoryChange) []string {
+func (l locale) lostHistory(h *control.HistoryChange) []phrase.Text {
 	return say.Texts(l.historyFacts(l.DeletedHistory(h)))
 }
 
@@ -100,7 +101,7 @@ func (l locale) pruningFacts(p *control.Pruning) []control.Fact {
 	if !p.MayDelete() {
 		return nil
 	}
-	facts := []control.Fact{{Name: "deleted", Text: l.pruningTotal(*p)}}
+	facts := []control.Fact{{Name: "deleted", Text: phrase.Of(l.pruningTotal(*p))}}
 	oldest := slices.SortedStableFunc(slices.Values(p.Snapshots), func(a, b control.PrunedSnapshot) int { return a.TakenAt.Compare(b.TakenAt) })
 	oldest = oldest[:min(len(oldest), maxPrunedPoints)]
 	var places []string
@@ -114,10 +115,10 @@ func (l locale) pruningFacts(p *control.Pruning) []control.Fact {
 	}
 	slices.Sort(places)
 	for _, place := range places {
-		facts = append(facts, control.Fact{Text: place + ": " + l.someTimes(times[place])})
+		facts = append(facts, control.Fact{Text: phrase.Sprintf("%s: %s", place, l.someTimes(times[place]))})
 	}
 	if more := int64(len(p.Snapshots) - len(oldest)); more > 0 {
-		facts = append(facts, control.Fact{Text: "These are the oldest. There are " + l.Number(more) + " more."})
+		facts = append(facts, control.Fact{Text: phrase.Sprintf("These are the oldest. There are %s more.", l.Number(more))})
 	}
 	return facts
 }

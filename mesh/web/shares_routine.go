@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -32,7 +33,7 @@ func (s *Server) declareRoutine(r *http.Request) (*form.Form, error) {
 	which := strings.Join(req.Shares, ", ")
 	return &form.Form{
 		Title: "Are such changes normal for " + which + "?", Button: "Treat them as normal",
-		Intro: []string{"Do this if you often empty or rewrite much of the share, as with a folder for scans or a database."},
+		Intro: []phrase.Text{"Do this if you often empty or rewrite much of the share, as with a folder for scans or a database."},
 		Explain: func(ctx context.Context) (*form.Consequences, error) {
 			trial := req
 			trial.Dry = dryRun

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -24,7 +25,7 @@ type restorePoint struct {
 	control.Snapshot
 	When         string // such as "today at 14:05"
 	Summary      string // of its changes
-	Notes        []string
+	Notes        []phrase.Text
 	Older, Newer string // the names of its neighbours
 	Local        bool   // it can be pinned and deleted from this page
 	Pinned       bool   // on this appliance
@@ -66,7 +67,7 @@ func (points restorePoints) at(i int) restorePoint {
 	}
 	if missing := missingEverywhere(snap.Copies); len(missing) > 0 {
 		p.Badges = append(p.Badges, standing{warn, "Partial"})
-		p.Notes = append(p.Notes, say.Capital(say.LacksParts(missing)))
+		p.Notes = append(p.Notes, phrase.Of(say.Capital(say.LacksParts(missing))))
 	}
 	return p
 }
@@ -90,7 +91,7 @@ func (points restorePoints) addMarks(p *restorePoint, c control.SnapshotCopy) {
 	}
 	if c.Problem != "" {
 		addBadge(bad, "Damaged")
-		p.Notes = append(p.Notes, "On "+points.Place(c.Appliance, c.Pool)+": "+c.Problem)
+		p.Notes = append(p.Notes, phrase.Sprintf("On %s: %s", points.Place(c.Appliance, c.Pool), c.Problem))
 	}
 	switch c.Alarm {
 	case "":
@@ -101,7 +102,7 @@ func (points restorePoints) addMarks(p *restorePoint, c control.SnapshotCopy) {
 	}
 	for _, pin := range c.Pins {
 		if blocksDeletion(pin) {
-			p.Notes = append(p.Notes, points.describePin(points.Place(c.Appliance, c.Pool), pin))
+			p.Notes = append(p.Notes, phrase.Of(points.describePin(points.Place(c.Appliance, c.Pool), pin)))
 		}
 	}
 }
@@ -201,7 +202,9 @@ func listPoints(r *http.Request, points restorePoints) pointList {
 	for i := first; i <= last; i++ {
 		rows = append(rows, points.at(i))
 	}
-	text := func(p restorePoint) string { return strings.Join(append([]string{p.Name, p.When}, p.Notes...), "\n") }
+	text := func(p restorePoint) string {
+		return strings.Join(append([]string{p.Name, p.When}, phrase.Strings(p.Notes)...), "\n")
+	}
 	return pointList{points.of, paginate(r, rows, text), len(rows) < len(points.history)}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -73,7 +74,7 @@ func (s *Server) createSnapshot(r *http.Request) (*form.Form, error) {
 	req := control.CreateSnapshot{Share: of.Address}
 	return &form.Form{
 		Title: "Take a snapshot of " + of.Share, Button: "Take snapshot",
-		Intro: []string{"This adds a restore point now and starts copying it."},
+		Intro: []phrase.Text{"This adds a restore point now and starts copying it."},
 		Fields: append([]*form.Field{
 			form.Checkbox("pin", "Pin it, so that it is not deleted automatically", &req.Pin),
 		}, pinFields(&req.PinTerms)...),
@@ -89,9 +90,9 @@ func (s *Server) createSnapshot(r *http.Request) (*form.Form, error) {
 
 // pinOutcome says which copies of a snapshot are pinned, and offers to pin the others.
 func pinOutcome(notice string, change control.SnapshotChange) form.Outcome {
-	result := form.Outcome{Notice: notice, Details: change.Warnings, Hints: change.Hints}
+	result := form.Outcome{Notice: phrase.Of(notice), Details: change.Warnings, Hints: change.Hints}
 	for _, place := range change.PinnedIn {
-		result.Details = append(result.Details, "Its copy in "+place+" is pinned too.")
+		result.Details = append(result.Details, phrase.Sprintf("Its copy in %s is pinned too.", place))
 	}
 	if len(change.Hints) > 0 {
 		result.Details = append(result.Details, "A place keeps its copy only if you pin it there too.")
@@ -104,7 +105,7 @@ func (s *Server) pinSnapshot(r *http.Request) (*form.Form, error) {
 	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot"), WithCopies: true}
 	return &form.Form{
 		Title: "Pin " + what, Button: "Pin", Fields: pinFields(&req.PinTerms),
-		Intro: []string{"A pinned restore point is not deleted automatically. Other appliances need a pin of their own."},
+		Intro: []phrase.Text{"A pinned restore point is not deleted automatically. Other appliances need a pin of their own."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.PinSnapshot(ctx, req)
 			return pinOutcome("Pinned "+what, change), err
@@ -117,10 +118,10 @@ func (s *Server) unpinSnapshot(r *http.Request) (*form.Form, error) {
 	req := control.UnpinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
 	return &form.Form{
 		Title: "Unpin " + what + "?", Button: "Unpin",
-		Intro: []string{"It may then be deleted automatically. Until then, you can pin it again."},
+		Intro: []phrase.Text{"It may then be deleted automatically. Until then, you can pin it again."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.UnpinSnapshot(ctx, req)
-			return form.Outcome{Notice: "Unpinned " + what, Details: change.Warnings, Hints: change.Hints}, err
+			return form.Outcome{Notice: phrase.Sprintf("Unpinned %s", what), Details: change.Warnings, Hints: change.Hints}, err
 		},
 	}, err
 }
@@ -133,7 +134,7 @@ func (s *Server) acknowledgeSnapshot(r *http.Request) (*form.Form, error) {
 	req := control.Acknowledge{Shares: []string{param(r, "share")}, Snapshot: param(r, "snapshot")}
 	f := form.OneButton("Acknowledge", s.API.Acknowledge, req)
 	f.Title = "Acknowledge " + what + "?"
-	f.Intro = []string{"This ends its warning, and it may later be deleted automatically. Restore what you need from it first."}
+	f.Intro = []phrase.Text{"This ends its warning, and it may later be deleted automatically. Restore what you need from it first."}
 	return f, nil
 }
 
@@ -143,7 +144,7 @@ func (s *Server) deleteSnapshot(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	req := control.DeleteSnapshots{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
-	intro := []string{"This deletes it on " + s.API.Name() + " and cannot be undone. The other places keep theirs."}
+	intro := []phrase.Text{phrase.Sprintf("This deletes it on %s and cannot be undone. The other places keep theirs.", s.API.Name())}
 	trial := req
 	trial.Dry = dryRun
 	if would, err := s.API.DeleteSnapshots(r.Context(), trial); err == nil { // submitting the form shows a refusal
@@ -163,16 +164,16 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form.Form, error) {
 	req := control.DeleteSnapshots{Share: of.Address}
 	return &form.Form{
 		Title: "Delete old restore points of " + of.Share, Button: "Delete", Danger: true,
-		Intro: []string{"Pinned restore points stay, and so do those that the next copy needs. You will be asked to confirm."},
+		Intro: []phrase.Text{"Pinned restore points stay, and so do those that the next copy needs. You will be asked to confirm."},
 		Fields: []*form.Field{{
 			Name: "before", Label: "Older than", Help: "For example 90 days ago or 2026-12-22.",
 			Read: form.Into(&req.Before, form.Required), Codes: []string{problem.CodeUsage, problem.CodeSnapshotNotFound},
 		}},
-		Warn: func(ctx context.Context) ([]string, error) {
+		Warn: func(ctx context.Context) ([]phrase.Text, error) {
 			would, err := s.API.DeleteSnapshots(ctx, control.DeleteSnapshots{Share: req.Share, Before: req.Before, Dry: dryRun})
 			count := quantity.Count(int64(len(would.Snapshots)), "restore point")
 			warning := "This deletes " + count + " on " + s.API.Name() + " and cannot be undone."
-			return append([]string{warning}, s.locale().lostHistory(would.History)...), err
+			return append([]phrase.Text{phrase.Of(warning)}, s.locale().lostHistory(would.History)...), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) { return s.deleteSnapshots(ctx, req) },
 	}, nil
@@ -180,5 +181,5 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form.Form, error) {
 
 func (s *Server) deleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (form.Outcome, error) {
 	change, err := s.API.DeleteSnapshots(ctx, req)
-	return form.Outcome{Notice: "Deleted " + quantity.Count(int64(len(change.Snapshots)), "restore point"), Details: change.Warnings}, err
+	return form.Outcome{Notice: phrase.Sprintf("Deleted %s", quantity.Count(int64(len(change.Snapshots)), "restore point")), Details: change.Warnings}, err
 }

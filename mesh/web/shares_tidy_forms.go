@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -49,20 +50,20 @@ func (s *Server) tidyingForm(
 	if err != nil {
 		return nil, err
 	}
-	f := &form.Form{Danger: true, Intro: []string{"There is nothing to delete."}}
+	f := &form.Form{Danger: true, Intro: []phrase.Text{"There is nothing to delete."}}
 	if would.ChangesAnything() {
-		f.Intro = []string{"This cannot be undone."}
+		f.Intro = []phrase.Text{"This cannot be undone."}
 		f.Fields = []*form.Field{form.Confirmation(name)}
 	}
 	for _, fact := range withoutHints(say.Tidying(would)) {
-		f.Intro = append(f.Intro, sentence(fact.Name+" "+fact.Text))
+		f.Intro = append(f.Intro, phrase.Of(sentence(fact.Name+" "+s.plain(fact.Text))))
 	}
 	f.Intro = append(f.Intro, s.locale().lostHistory(would.History)...)
 	f.Submit = func(ctx context.Context) (form.Outcome, error) {
 		made, err := run(ctx, control.Dry{DryRun: !would.ChangesAnything()})
-		result := form.Outcome{Notice: success, Hints: made.Next, Next: "/shares"}
+		result := form.Outcome{Notice: phrase.Of(success), Hints: made.Next, Next: "/shares"}
 		for _, kept := range made.Kept {
-			result.Details = append(result.Details, "Kept "+say.Leftover(kept)+": "+kept.Reason)
+			result.Details = append(result.Details, phrase.Sprintf("Kept %s: %s", say.Leftover(kept), kept.Reason))
 			result.Hints = append(result.Hints, kept.Hints...)
 		}
 		return result, err

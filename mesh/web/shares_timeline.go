@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -135,7 +135,7 @@ func slotOf(points restorePoints, files fileBrowser, period timeline.Period, slo
 	shown := timelineSlot{Slot: slot, Label: points.Local(newest.TakenAt).Format(format)}
 	if slot.First == slot.Last {
 		shown.URL = files.timeURL(newest.Name)
-		shown.Title = strings.Join(append([]string{say.Capital(newest.When), newest.Summary}, newest.Notes...), ". ")
+		shown.Title = phrase.Join(append([]phrase.Text{phrase.Of(say.Capital(newest.When)), phrase.Of(newest.Summary)}, newest.Notes...), ". ").String()
 		return shown
 	}
 	shown.URL = link("/snapshots", "share", points.of.Address, "from", oldest.Name, "to", newest.Name)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
@@ -31,7 +32,7 @@ func (s *Server) verifyCopies(r *http.Request) (*form.Form, error) {
 		}
 	}
 	return &form.Form{
-		Title: "Verify " + name, Button: "Verify", Intro: []string{intro}, Fields: fields,
+		Title: "Verify " + name, Button: "Verify", Intro: []phrase.Text{phrase.Of(intro)}, Fields: fields,
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			req.Deep = !isQuick
 			return s.jobs.run(ctx, "Verifying "+name, s.verificationJob(req))
@@ -49,9 +50,9 @@ func (s *Server) verificationJob(req control.Verify) jobFunc {
 		if err != nil && cancelledByUser(ctx) {
 			return form.Outcome{}, s.cancelVerification(ctx, req.Share, err)
 		}
-		var lines []string
+		var lines []phrase.Text
 		for _, c := range copies {
-			lines = append(lines, s.plain(s.style().VerifiedCopy(c, s.locale().Place(c.Appliance, c.Pool))))
+			lines = append(lines, phrase.Of(s.plain(s.style().VerifiedCopy(c, s.locale().Place(c.Appliance, c.Pool)))))
 			for _, spoilt := range cmp.Or(c.Verified, &control.Verification{}).Spoilt {
 				lines = append(lines, spoilt.Text)
 			}
@@ -84,7 +85,7 @@ func (s *Server) repairReplica(r *http.Request) (*form.Form, error) {
 		case err != nil:
 			return form.Outcome{}, err
 		}
-		result := form.Outcome{Notice: s.plain(s.style().Verified(j.Operation()))}
+		result := form.Outcome{Notice: phrase.Of(s.plain(s.style().Verified(j.Operation())))}
 		for _, spoilt := range j.Operation().Verified.Spoilt {
 			result.Details = append(result.Details, spoilt.Text)
 		}

@@ -156,7 +156,7 @@ func running(from, to *lab.Appliance, task string) string {
 func missingRemovalWarning(e *lab.Appliance, remover string) string {
 	answer, _ := e.Overview()
 	for _, w := range answer.Value.Warnings {
-		if strings.Contains(w.Text, "removed from the mesh by "+remover) {
+		if strings.Contains(w.Text.String(), "removed from the mesh by "+remover) {
 			return ""
 		}
 	}

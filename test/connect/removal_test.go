@@ -43,7 +43,7 @@ func wantRemovalWarning(m *meshtest.Member, timeout time.Duration, by *meshtest.
 	words := fmt.Sprintf("removed from the mesh by %s on %s", by.Name, by.Now().Format(time.DateOnly))
 	m.Cluster.Eventually(timeout, m.Name+" warns: "+words, func() bool {
 		return slices.ContainsFunc(m.Overview().Warnings, func(w control.Condition) bool {
-			return w.Level == control.Critical && strings.Contains(w.Text, words)
+			return w.Level == control.Critical && strings.Contains(w.Text.String(), words)
 		})
 	})
 }

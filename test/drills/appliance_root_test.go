@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,6 +28,7 @@ type appliance struct {
 	config  daemon.Config
 	process *daemon.Process // nil while it is off
 	hanging bool
+	browser *http.Client // nil until the owner has logged in to the web UI of process
 }
 
 // newAppliance starts an appliance with an empty tank. usbPools names the pool that it expects in its USB port, if any.
@@ -57,7 +59,7 @@ func (l *lab) prepareAppliance(tank *disk, name string, usbPools ...string) *app
 	for _, pool := range usbPools {
 		a.config.Pools = append(a.config.Pools, pool+"="+a.usbPort())
 	}
-	l.must(os.WriteFile(a.config.ConfigFile(), []byte("[web]\nlisten = \"off\"\n"), 0o640)) // all would want the same port
+	l.must(os.WriteFile(a.config.ConfigFile(), fmt.Appendf(nil, "[web]\nlisten = \"%s:%s\"\n", a.address, webPort), 0o640))
 	l.appliances = append(l.appliances, a)
 	return a
 }
@@ -89,6 +91,7 @@ func (a *appliance) start() {
 	process, err := daemon.Start(a.lab.t.Context(), a.config)
 	a.lab.must(err)
 	a.process = process
+	a.browser = nil
 }
 
 func (a *appliance) hang() {

@@ -3,6 +3,7 @@
 package drills
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,7 +48,7 @@ func (d *drill) auditStatus() {
 		}
 		var err error
 		passes := func() bool {
-			err = d.auditCauses(a)
+			err = cmp.Or(d.auditCauses(a), d.auditButtons(a))
 			return err == nil
 		}
 		if !eventually(min(newsTime, *patience), passes) {

@@ -38,7 +38,10 @@ func runDrills(t *testing.T, drills []combination) {
 	testtier.Split(t, drills, func(t *testing.T, c combination) {
 		t.Helper()
 		t.Parallel()
-		d := &drill{lab: newLab(t, program), found: findings{}, pasted: map[*appliance][]string{}, audited: map[string]bool{}}
+		d := &drill{
+			lab: newLab(t, program), found: findings{},
+			pasted: map[*appliance][]string{}, audited: map[string]bool{}, pressed: map[string]bool{},
+		}
 		if *release == "" {
 			d.known = knownFailuresOf(c)
 		}
@@ -84,6 +87,7 @@ type drill struct {
 
 	auditedWith []string        // the equipment at the last audit of the status
 	audited     map[string]bool // the hints that have passed since the last command
+	pressed     map[string]bool // the buttons, and the overviews, that have passed
 
 	known map[check]knownFailure
 	found findings

@@ -33,7 +33,7 @@ var readOnlyCommands = []string{
 // that resolves the same operand, or to nil if it takes none. A command in neither list must accept --dry-run.
 var lookups = map[string][]string{
 	"task run":       {"task", "show"},
-	"verify": {"snapshot", "list"},
+	"verify":         {"snapshot", "list"},
 	"replica repair": {"snapshot", "list"},
 	"vault check":    {"vault", "sheet"},
 	"pair invite":    nil,

@@ -42,7 +42,7 @@ func TestHandover_AfterAPromotionByHandSparesTheOwnShares(t *testing.T) {
 				const hint = "on nas-b: sudo btrmesh handover photos --to nas-a"
 				plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
 				a.Check(err)
-				if !strings.Contains(strings.Join(plan.Warnings, "\n"), hint) {
+				if !strings.Contains(strings.Join(plan.Warnings.Strings(), "\n"), hint) {
 					a.T.Errorf("the recovery warns %q, want %q", plan.Warnings, hint)
 				}
 				a.MustRecover(control.RecoveryScope{})

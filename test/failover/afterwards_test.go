@@ -62,7 +62,7 @@ func TestFailback_GivesAShareItsNameOnANewDisk(t *testing.T) {
 				b.Write("pictures/raw", map[string]string{"two": "away"})
 				plan, err := a.RecoveryPlan(a.Ctx(), control.Recover{})
 				a.Check(err)
-				if want := "on nas-b: sudo btrmesh handover pictures --to nas-a"; !strings.Contains(strings.Join(plan.Warnings, "\n"), want) {
+				if want := "on nas-b: sudo btrmesh handover pictures --to nas-a"; !strings.Contains(strings.Join(plan.Warnings.Strings(), "\n"), want) {
 					a.T.Errorf("the recovery warns %q, want %q", plan.Warnings, want)
 				}
 				a.MustRecover(control.RecoveryScope{})

@@ -62,7 +62,7 @@ func TestUndoFailover_ResumesTheSourceAndKeepsTheWork(t *testing.T) {
 				}
 				a.Cluster.Advance(settling)
 				undone := b.Succeeds(b.TryUndoFailover(a)).Shares[0]
-				if len(undone.Warnings) != 1 || !strings.Contains(undone.Warnings[0], "1 file") {
+				if len(undone.Warnings) != 1 || !strings.Contains(undone.Warnings[0].String(), "1 file") {
 					b.T.Errorf("the work on the stand-in is not named: %q", undone.Warnings)
 				}
 				if !b.Succeeds(b.TryUndoFailover(a)).Shares[0].Unchanged {

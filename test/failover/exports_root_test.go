@@ -29,9 +29,9 @@ func TestRockstor_PrintsExportsBeforeItForgetsThem(t *testing.T) {
 		host          int
 		command, form string
 	}{
-		"handover":      {"", 0, "handover --all --to nas-b", "/?do=handover-shares&to=nas-b"},
-		"for good":      {failover, 0, "handover --all --to nas-b --for-good --yes", "/?do=leave-shares&to=nas-b"},
-		"undo":          {failover, 1, "failover --all --from nas-a --undo --yes", "/?do=undo-failover&from=nas-a"},
+		"handover": {"", 0, "handover --all --to nas-b", "/?do=handover-shares&to=nas-b"},
+		"for good": {failover, 0, "handover --all --to nas-b --for-good --yes", "/?do=leave-shares&to=nas-b"},
+		"undo":     {failover, 1, "failover --all --from nas-a --undo --yes", "/?do=undo-failover&from=nas-a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -32,7 +32,7 @@ func TestLeave_KeepsUnsentWorkAndEndsTheWarnings(t *testing.T) {
 				left := a.Succeeds(tryLeave(a, b, false)).Shares[0]
 				a.WantWritable(false, "photos", "photos/raw")
 				again := a.Succeeds(tryLeave(a, b, false)).Shares[0]
-				if !again.Unchanged || len(left.Warnings) != 1 || !slices.Equal(again.Warnings, left.Warnings) {
+				if !again.Unchanged || len(left.Warnings) != 1 || !slices.Equal(again.Warnings.Strings(), left.Warnings.Strings()) {
 					a.T.Fatalf("the command gave %+v, and its repetition %+v", left, again)
 				}
 				wantProtected(b, a)
@@ -40,7 +40,7 @@ func TestLeave_KeepsUnsentWorkAndEndsTheWarnings(t *testing.T) {
 
 				a.DeleteShares("photos/raw", "photos")
 				wantProtected(b, a)
-				_, rest, _ := strings.Cut(left.Warnings[0], "--snapshot ")
+				_, rest, _ := strings.Cut(left.Warnings[0].String(), "--at ")
 				a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", At: strings.Fields(rest)[0], As: "unsent"}))
 				a.WantFile("unsent/raw", "unsent", "work")
 			})

@@ -193,7 +193,7 @@ func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		if there, err := b.Replicas(b.Ctx(), control.Where{}); err != nil ||
-			there[0].Reason != "the share was renamed to photos.old" {
+			there[0].Reason.String() != "the share was renamed to photos.old" {
 			t.Errorf("replicas after the rename = %+v, %v", there, err)
 		}
 		a.NewShare("photos", map[string]string{"new": "one"})

@@ -98,11 +98,11 @@ func TestFailover_WarnsOfAShareThatIsStillInUse(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		var planned control.ShareOperation
 		b.Check(b.Failover(b.Ctx(), control.TakeOver{All: true, From: a.Name, Dry: control.Dry{DryRun: true}}, meshtest.LastOf(&planned)))
-		if len(planned.Warnings) != 1 || !strings.Contains(planned.Warnings[0], "handover photos --to nas-b") {
+		if len(planned.Warnings) != 1 || !strings.Contains(planned.Warnings[0].String(), "handover photos --to nas-b") {
 			a.T.Errorf("the warnings of the preview are %q", planned.Warnings)
 		}
 		done := b.Succeeds(b.TryFailover(a))
-		if len(done.Warnings) != 1 || !strings.Contains(done.Warnings[0], "latest changes stay there. Keep clients away") {
+		if len(done.Warnings) != 1 || !strings.Contains(done.Warnings[0].String(), "latest changes stay there. Keep clients away") {
 			a.T.Errorf("the warnings are %q", done.Warnings)
 		}
 	})
@@ -119,7 +119,7 @@ func TestFailover_KeepsACopyWhileTheSourceIsAway(t *testing.T) {
 		time.Sleep(time.Minute)
 		failover := b.Succeeds(b.TryFailover(a))
 		const copies = "will be replicated to nas-c, and to nas-a once it is back."
-		if line := (say.Style{}).ShareOperation(failover, false)[0]; !strings.HasSuffix(line, copies) {
+		if line := (say.Style{}).ShareOperation(failover, false)[0]; !strings.HasSuffix(line.String(), copies) {
 			b.T.Errorf("the result is %q", line)
 		}
 		promoted := failover.Shares[0]

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -85,7 +86,7 @@ func TestTidy_NamesTheHistoryOfTheStandIn(t *testing.T) {
 		a.WantSynced()
 		var lost string
 		for _, m := range []*meshtest.Member{b, a} {
-			lost += strings.Join(say.Texts(say.Style{}.DeletedHistory(tidyUp(m).History)), "\n") + "\n"
+			lost += strings.Join(phrase.Strings(say.Texts(say.Style{}.DeletedHistory(tidyUp(m).History))), "\n") + "\n"
 		}
 		if !strings.Contains(lost, "docs: no place keeps its ") || strings.Contains(lost, "photos") {
 			t.Errorf("only docs has changed during the failover, but the results are %q", lost)
@@ -122,7 +123,7 @@ func TestTidy_KeepsWorkOfAnUndoneFailoverUnlessNamed(t *testing.T) {
 		a.Cluster.Advance(settling)
 		a.WantSynced()
 
-		if done := tidyUp(b); len(done.Kept) == 0 || !strings.Contains(done.Kept[0].Reason, "nowhere else") {
+		if done := tidyUp(b); len(done.Kept) == 0 || !strings.Contains(done.Kept[0].Reason.String(), "nowhere else") {
 			t.Errorf("the result is %+v", done)
 		}
 		b.WantFile("docs", "test", "only here")

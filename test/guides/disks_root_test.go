@@ -129,7 +129,7 @@ func TestGuide_BtrfsDiskGetsAVault(t *testing.T) {
 		t.Errorf("repeating the command prints:\n%s", again)
 	}
 	if st, _ := r.A.Overview(); len(st.Value.Destinations) > 0 || slices.ContainsFunc(st.Value.Warnings, func(c control.Condition) bool {
-		return c.Level != control.Note || strings.Contains(c.Text, usb)
+		return c.Level != control.Note || strings.Contains(c.Text.String(), usb)
 	}) {
 		t.Errorf("status offers %+v and warns of %+v", st.Value.Destinations, st.Value.Warnings)
 	}

@@ -52,7 +52,7 @@ func TestRollback_ReturnsToTheStartOfAnAttackWithEvidence(t *testing.T) {
 				}
 				save(a, "homes", encrypted("laptop", 0, 200))
 				time.Sleep(time.Minute)
-				wantWords(t, massChangeOn(a).Text, "The unreadable files in homes/laptop ")
+				wantWords(t, massChangeOn(a).Text.String(), "The unreadable files in homes/laptop ")
 				for range 2 { // a repetition must go no further
 					a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"homes"}, BeforeAlarm: true}))
 					for share, files := range want {
@@ -98,7 +98,7 @@ func wantSlowAttackUndone(t *testing.T, a *meshtest.Member) {
 	a.Check(err)
 	attackSlowly(a)
 	cause := massChangeOn(a)
-	wantWords(t, cause.Text, ransomware)
+	wantWords(t, cause.Text.String(), ransomware)
 	if state := a.ProtectionOf("homes").State; state != "mass_change" {
 		t.Errorf("during the alarm, the share is %s", state)
 	}
@@ -168,7 +168,7 @@ func TestHints_OfferNoRollbackForAChoreBeforeAnAttack(t *testing.T) {
 		}
 		for _, w := range warnings {
 			offersRollback := strings.Contains(strings.Join(w.Hints.Strings(), "\n"), " rollback ")
-			if offersRollback != strings.Contains(w.Text, ransomware) {
+			if offersRollback != strings.Contains(w.Text.String(), ransomware) {
 				t.Errorf("%q has the hints %q", w.Text, w.Hints)
 			}
 		}

@@ -195,7 +195,7 @@ func (g guardLab) attackRoutineShares(shares []string) {
 		g.Must("sync")
 		g.awaitAlarmPins(share)
 		warning := g.awaitAlarms(share)
-		if !hasEvidenceIn(warning, share) || !strings.HasPrefix(warning.Text, "possible ransomware") {
+		if !hasEvidenceIn(warning, share) || !strings.HasPrefix(warning.Text.String(), "possible ransomware") {
 			g.t.Errorf("%s: got the warning %q with %+v", attack.Name, warning.Text, warning.Alarms)
 		}
 		wantMention(g.Appliance, "possible ransomware", "status", "tank:"+share)

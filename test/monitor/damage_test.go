@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -16,7 +17,7 @@ func TestDamage_FailsAQuickVerification(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
 		b.DamageReplica("one")
 		end := b.VerifyOne(control.Verify{})
-		if end.Error == nil || end.Error.Code != problem.CodeReplicaDamaged || !slices.Contains(end.Error.Facts, "one") {
+		if end.Error == nil || end.Error.Code != problem.CodeReplicaDamaged || !slices.Contains(phrase.Strings(end.Error.Facts), "one") {
 			f.T.Errorf("the verification ended with %+v", end.Error)
 		}
 	})

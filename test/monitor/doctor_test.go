@@ -36,7 +36,7 @@ func TestDoctor_ReportsEachFault(t *testing.T) {
 			}
 			fault.begin()
 			time.Sleep(3 * time.Minute)
-			if found := a.FailedChecks(fault.check); len(found) != 1 || !strings.Contains(found[0].Text, fault.says) ||
+			if found := a.FailedChecks(fault.check); len(found) != 1 || !strings.Contains(found[0].Text.String(), fault.says) ||
 				len(found[0].Fixes) == 0 {
 				f.T.Errorf("%s: %+v", fault.check, found)
 			}
@@ -57,7 +57,7 @@ func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
 		}
 		f.DropPackets(func(p simnet.Packet) bool { return len(p.Data) > 1000 })
 		if found := a.FailedChecks("reach,data"); len(found) != 1 || found[0].Name != "data" ||
-			!strings.HasPrefix(found[0].Text, "nas-b answers, but data transfer over") {
+			!strings.HasPrefix(found[0].Text.String(), "nas-b answers, but data transfer over") {
 			f.T.Errorf("large packets are dropped: %+v", found)
 		}
 	})

@@ -99,7 +99,7 @@ func TestEvidence_FindsAnAttackOnOneFolderOfALargeShare(t *testing.T) {
 		wantWords(t, strings.Join(synced.Warnings, "\n"), ransomware, "homes")
 		time.Sleep(time.Minute)
 		for _, m := range []*meshtest.Member{a, b} {
-			wantWords(t, massChangeOn(m).Text, ransomware, "60 of 600 files", "in homes/pc include letter-", "Their owner is ")
+			wantWords(t, massChangeOn(m).Text.String(), ransomware, "60 of 600 files", "in homes/pc include letter-", "Their owner is ")
 			wantWords(t, statusAs(m, control.Change), `"folder":"pc"`)
 			if shown := statusAs(m, control.Read); strings.Contains(shown, "letter-") || strings.Contains(shown, "/pc") {
 				t.Errorf("a reader of %s sees names: %s", m.Name, shown)
@@ -114,7 +114,7 @@ func TestEvidence_FindsAnAttackOnOneFolderOfALargeShare(t *testing.T) {
 		a.WantFile("homes", "pc/letter-7.txt", letters("pc", 7, 8, "first")["pc/letter-7.txt"])
 		save(a, "homes", letters("laptop", 0, 3, "second"))
 		time.Sleep(time.Minute)
-		if cause := massChangeOn(a); !strings.Contains(cause.Text, "rolled back") || strings.Contains(cause.Hints[0].String(), "rollback") {
+		if cause := massChangeOn(a); !strings.Contains(cause.Text.String(), "rolled back") || strings.Contains(cause.Hints[0].String(), "rollback") {
 			t.Errorf("after the rollback of the folder, the cause is %q with the hints %q", cause.Text, cause.Hints)
 		}
 		acknowledge(b, "homes@nas-a")
@@ -166,7 +166,7 @@ func TestEvidence_AChoreGetsNeutralWords(t *testing.T) {
 		time.Sleep(time.Minute)
 		for _, m := range []*meshtest.Member{a, b} {
 			cause := massChangeOn(m)
-			wantWords(t, cause.Text, "12 of 30 files", "They can be restored", "were in scans/inbox")
+			wantWords(t, cause.Text.String(), "12 of 30 files", "They can be restored", "were in scans/inbox")
 			wantWords(t, cause.Hints[0].String(), "snapshot diff")
 			if shown := statusAs(m, control.Change); strings.Contains(shown, "ransomware") {
 				t.Errorf("%s accuses without evidence: %s", m.Name, shown)
@@ -187,7 +187,7 @@ func TestEvidence_AnAttackOverManyRunsIsOneAlarmThatGrows(t *testing.T) {
 		for _, m := range []*meshtest.Member{a, b} {
 			wantAlarms(m, 1)
 			cause := massChangeOn(m)
-			wantWords(t, cause.Text, ransomware, "85 of 600 files")
+			wantWords(t, cause.Text.String(), ransomware, "85 of 600 files")
 			if strings.Contains(strings.Join(cause.Hints.Strings(), "\n"), "homes/pc") {
 				t.Errorf("the hints %q offer one of two damaged folders", cause.Hints)
 			}
@@ -285,7 +285,7 @@ func TestIncident_AnOldAlarmIsLeftOutOfTheHints(t *testing.T) {
 				time.Sleep(time.Minute)
 				for _, m := range []*meshtest.Member{a, b} {
 					cause := massChangeOn(m)
-					wantWords(t, cause.Text, ransomware, "A separate warning about scans is still open.")
+					wantWords(t, cause.Text.String(), ransomware, "A separate warning about scans is still open.")
 					hints := strings.Join(cause.Hints.Strings(), "\n")
 					wantWords(t, hints, "rollback tank:homes --before-alarm")
 					if strings.Contains(hints, "scans") || strings.Contains(hints, "acknowledge --from") {
@@ -294,7 +294,7 @@ func TestIncident_AnOldAlarmIsLeftOutOfTheHints(t *testing.T) {
 				}
 
 				done := a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
-				wantWords(t, strings.Join(done.Warnings, "\n"), "scans is no part of the latest incident", "rollback tank:homes --before-alarm")
+				wantWords(t, strings.Join(done.Warnings.Strings(), "\n"), "scans is no part of the latest incident", "rollback tank:homes --before-alarm")
 				if len(done.Shares) != 2 {
 					t.Fatalf("the plain rollback has changed %+v, want both shares", done.Shares)
 				}

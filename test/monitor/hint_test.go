@@ -130,7 +130,7 @@ func TestShares_ExplainAPoolThatIsOneSubvolume(t *testing.T) {
 		ctx, silences := problem.WithSilences(a.Ctx())
 		_, err := a.Shares(ctx, control.Where{})
 		a.Check(err)
-		if got := silences(); len(got) != 1 || !strings.Contains(got[0].Reason, "mount -o subvolid=5") {
+		if got := silences(); len(got) != 1 || !strings.Contains(got[0].Reason.String(), "mount -o subvolid=5") {
 			t.Errorf("notes are %+v", got)
 		}
 	})

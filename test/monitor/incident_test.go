@@ -196,7 +196,7 @@ func TestIncident_PlanOffersSmallShare(t *testing.T) {
 		a.Cluster.Advance(6 * time.Minute)
 		plan := control.Rollback{BeforeAlarm: true, Dry: control.Dry{DryRun: true}}
 		offers := a.Succeeds(a.TryRollback(plan)).Warnings
-		if len(offers) != 1 || !strings.HasSuffix(offers[0], "sudo btrmesh rollback tank:videos --to "+good) {
+		if len(offers) != 1 || !strings.HasSuffix(offers[0].String(), "sudo btrmesh rollback tank:videos --to "+good) {
 			a.T.Fatalf("the plan offers %q, want snapshot %s of videos", offers, good)
 		}
 		a.Browse().WantText("/?do=rollback&state=alarm", "videos, 9 of 9 files were also deleted or rewritten")

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
@@ -64,7 +65,7 @@ func TestProtection_ShelvedDiskAgesAcrossRestarts(t *testing.T) {
 		meshtest.WantProtection("offline", a)
 		time.Sleep(4 * time.Minute)
 		meshtest.WantProtection("late", a)
-		if reason := a.Overview().Protection[0].Reason; !strings.Contains(reason, "offline, last seen 4m") {
+		if reason := a.Overview().Protection[0].Reason; !strings.Contains(reason.String(), "offline, last seen 4m") {
 			f.T.Errorf("the reason is %q", reason)
 		}
 	})
@@ -187,7 +188,7 @@ func TestReplica_SameNameInTwoPools(t *testing.T) {
 		}
 		_, err := b.LocateSnapshot(b.Ctx(), control.LocateSnapshot{Replica: "photos@nas-a"})
 		meshtest.WantCode(f.T, err, problem.CodeAmbiguous)
-		if choices := problem.AsError(err).Facts; !slices.Equal(choices, []string{"photos@nas-a:tank", "photos@nas-a:usb"}) {
+		if choices := problem.AsError(err).Facts; !slices.Equal(phrase.Strings(choices), []string{"photos@nas-a:tank", "photos@nas-a:usb"}) {
 			f.T.Errorf("the choices are %q", choices)
 		}
 		_, err = b.TryRestore(control.RestoreShare{Share: "photos@nas-a:tank", As: "x"})
@@ -206,7 +207,7 @@ func TestWait_ShowsTheFailureOfTheOtherSide(t *testing.T) {
 		defer cancel()
 		var last control.Run
 		a.Check(a.FollowRun(ctx, control.FollowRun{Task: task, Run: 2}, func(r control.Run) error { last = r; return nil }))
-		if !strings.Contains(last.Reason, syscall.EIO.Error()) {
+		if !strings.Contains(last.Reason.String(), syscall.EIO.Error()) {
 			f.T.Errorf("the run ended with %+v", last)
 		}
 

@@ -94,7 +94,7 @@ func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 			lab.WantEqual(f.A, f.B, "photos-nas-b", "photos")
 			var problems []string
 			for _, snap := range lab.Items[control.Snapshot](f.B, "snapshot", "list", "photos@nas-a") {
-				problems = append(problems, snap.Copies[0].Problem)
+				problems = append(problems, snap.Copies[0].Problem.String())
 			}
 			if got := strings.Join(problems, "|"); got != c.problems {
 				t.Errorf("problems, newest first: %q, want %q", got, c.problems)

@@ -16,7 +16,7 @@ import (
 func wantCause(m *meshtest.Member, text string, hints ...string) {
 	m.T.Helper()
 	causes := slices.DeleteFunc(m.Overview().Causes, func(c control.Cause) bool { return strings.HasPrefix(c.Code, "alert") })
-	if len(causes) != 1 || !strings.Contains(causes[0].Text, text) || !slices.Equal(causes[0].Hints.Strings(), hints) {
+	if len(causes) != 1 || !strings.Contains(causes[0].Text.String(), text) || !slices.Equal(causes[0].Hints.Strings(), hints) {
 		m.T.Errorf("the causes on %s are:", m.Name)
 		for _, c := range causes {
 			m.T.Errorf("%s %q", c.Text, c.Hints)

@@ -94,7 +94,7 @@ func TestRoutine_EvidenceStillRaisesTheAlarm(t *testing.T) {
 		save(a, "scans", encrypted("inbox", 0, 12))
 		time.Sleep(time.Minute)
 		for _, m := range []*meshtest.Member{a, b} {
-			wantWords(t, massChangeOn(m).Text, ransomware)
+			wantWords(t, massChangeOn(m).Text.String(), ransomware)
 			_, err := m.Acknowledge(m.Ctx(), control.Acknowledge{Shares: []string{"scans"}, Routine: true})
 			meshtest.WantError(t, err, problem.CodeUsage, "cannot be routine")
 			wantAlarms(m, 1)

@@ -92,7 +92,7 @@ func TestReplica_LateWhenSourceIsOffline(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.Halt()
 		time.Sleep(3 * time.Minute)
-		if r := b.Overview().Receive[0]; r.State != control.StateLate || r.Reason != "nas-a is offline" {
+		if r := b.Overview().Receive[0]; r.State != control.StateLate || r.Reason.String() != "nas-a is offline" {
 			t.Errorf("replica is %s: %q", r.State, r.Reason)
 		}
 		a.Start()
@@ -189,7 +189,7 @@ func TestHistory_UnknownReplicaListsAlternatives(t *testing.T) {
 		_, err := b.ReceiveHistory(b.Ctx(), control.HistoryRequest{Replica: "fotos@nas-a"})
 		meshtest.WantCode(f.T, err, problem.CodeReplicaNotFound)
 		e, ok := errors.AsType[*problem.Error](err)
-		if !ok || !slices.Contains(e.Hints.Strings(), "btrmesh receive list") || !strings.Contains(e.Msg, "photos@nas-a") {
+		if !ok || !slices.Contains(e.Hints.Strings(), "btrmesh receive list") || !strings.Contains(e.Msg.String(), "photos@nas-a") {
 			f.T.Errorf("error is %+v", e)
 		}
 	})
@@ -218,7 +218,7 @@ func TestStatus_WarnsOfPeerThatLostState(t *testing.T) {
 		f.Eventually(3*time.Minute, "nas-a warns", func() bool {
 			return slices.ContainsFunc(a.Overview().Warnings, func(w control.Condition) bool {
 				return w.Level == control.Critical &&
-					w.Text == "nas-b does not know nas-a as a member: it may have lost its state."
+					w.Text.String() == "nas-b does not know nas-a as a member: it may have lost its state."
 			})
 		})
 		f.WantSeen(0, control.Online, []*meshtest.Member{a}, []*meshtest.Member{f.Nodes[2]})

@@ -36,7 +36,7 @@ func TestStatus_SaysThatACopyIsDamaged(t *testing.T) {
 		rotPart(b, "/raw/2026")
 		b.VerifyOne(control.Verify{Share: "photos/raw/2026@nas-a", Deep: true})
 		time.Sleep(time.Minute)
-		if got := a.ProtectionOf("photos/raw/2026").Reason; !strings.Contains(got, "the copy on nas-b is damaged") {
+		if got := a.ProtectionOf("photos/raw/2026").Reason; !strings.Contains(got.String(), "the copy on nas-b is damaged") {
 			f.T.Errorf("the reason is %q", got)
 		}
 		if all := fmt.Sprint(a.Overview().Warnings, a.Overview().Protection); strings.Contains(all, "no current copy yet") {

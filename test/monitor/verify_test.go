@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/stream/wire"
@@ -39,7 +40,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		b.Volume.CorruptReads(meshtest.Overwrite("dir/deep/three"))
 		o := b.VerifyOne(control.Verify{Deep: true})
 		if o.Error == nil || o.Error.Code != problem.CodeReplicaDamaged ||
-			!slices.Equal(o.Error.Facts, []string{"dir/deep/three: content"}) {
+			!slices.Equal(phrase.Strings(o.Error.Facts), []string{"dir/deep/three: content"}) {
 			t.Fatalf("compared with another file: %+v %v", o, o.Error)
 		}
 		if all, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || all[0].State != control.StateFailed ||
@@ -48,7 +49,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		}
 		b.Volume.CorruptReads(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })
 		if o := b.VerifyOne(control.Verify{Deep: true}); o.Error == nil ||
-			!slices.Equal(o.Error.Facts, []string{"dir: missing on the target"}) {
+			!slices.Equal(phrase.Strings(o.Error.Facts), []string{"dir: missing on the target"}) {
 			t.Errorf("compared without a directory: %v", o.Error)
 		}
 		if got := eventTypes(b, control.EventsRequest{Types: "replica"}); !slices.Equal(got, []string{
@@ -162,7 +163,7 @@ func TestVerify_LocalTarget(t *testing.T) {
 		}
 		a.USB.CorruptReads(meshtest.Overwrite("one"))
 		if o := a.VerifyOne(control.Verify{Deep: true}); o.Error == nil ||
-			!slices.Equal(o.Error.Facts, []string{"one: content"}) {
+			!slices.Equal(phrase.Strings(o.Error.Facts), []string{"one: content"}) {
 			f.T.Errorf("error = %v, want a content difference", o.Error)
 		}
 	})

@@ -75,10 +75,10 @@ func swap(a *lab.Appliance, from, to string) {
 func wantPoolWarning(a *lab.Appliance, text string) {
 	a.T.Helper()
 	for _, w := range lab.JSONOf[control.Status](a.T, a.Must("status", "--json")).Warnings {
-		if text == "" && strings.Contains(w.Text, "pool") {
+		if text == "" && strings.Contains(w.Text.String(), "pool") {
 			a.T.Errorf("unexpected warning: %+v", w)
 		}
-		if text != "" && strings.HasPrefix(w.Text, text) {
+		if text != "" && strings.HasPrefix(w.Text.String(), text) {
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -77,7 +78,7 @@ func TestApply_ErrorsGiveTheLineAndChangeNothing(t *testing.T) {
 			"[[task]]\nshare='music'\nto='nas-b'\nevery=90":   "line 28: this repeats or conflicts with line 6",
 		} {
 			_, err := a.Apply(a.Ctx(), control.Apply{TOML: sampleManifest + ending})
-			if err == nil || !strings.HasPrefix(problem.AsError(err).Msg, want) || a.MustExport() != before {
+			if err == nil || !strings.HasPrefix(problem.AsError(err).Msg.String(), want) || a.MustExport() != before {
 				f.T.Errorf("%q: got %v, want %s", ending, err, want)
 			}
 		}
@@ -249,7 +250,7 @@ func TestApply_TrustBelongsToTheKey(t *testing.T) {
 		_, err := a.Apply(a.Ctx(), control.Apply{TOML: table("nas-c") + policy})
 		meshtest.WantError(a.T, err, problem.CodeUsage, "line 1", "another key")
 		applied := applyFile(a, table("nas-gone")+policy)
-		if !slices.ContainsFunc(applied.Warnings, func(w string) bool { return strings.Contains(w, "nas-gone") }) {
+		if !slices.ContainsFunc(phrase.Strings(applied.Warnings), func(w string) bool { return strings.Contains(w, "nas-gone") }) {
 			a.T.Errorf("the warnings are %q", applied.Warnings)
 		}
 		const byName = "[[appliance]]\nname = 'nas-c'\ntrusted = true\n"

@@ -72,7 +72,7 @@ func TestDrain_WarnsOfANewTaskToTheAppliance(t *testing.T) {
 		drain(a, b, false)
 		added, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos", To: "nas-b", TaskSettings: control.TaskSettings{EverySeconds: 60}})
 		a.Check(err)
-		if len(added.Warnings) != 1 || !strings.HasSuffix(added.Warnings[0], "sudo btrmesh appliance drain nas-b --undo") {
+		if len(added.Warnings) != 1 || !strings.HasSuffix(added.Warnings[0].String(), "sudo btrmesh appliance drain nas-b --undo") {
 			f.T.Errorf("warnings: %q", added.Warnings)
 		}
 	})

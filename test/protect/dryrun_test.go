@@ -28,7 +28,7 @@ func TestDryRun_ChangesNothing(t *testing.T) {
 			t.Errorf("estimate is %d bytes", got)
 		}
 		off, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Dry: dry})
-		if err != nil || off.Plan == nil || off.Plan.Would != "disable task photos-nas-b" {
+		if err != nil || off.Plan == nil || off.Plan.Would.String() != "disable task photos-nas-b" {
 			t.Errorf("disable: %+v, %v", off, err)
 		}
 		service, err := a.Service(a.Ctx(), control.SetService{On: false, Dry: dry})

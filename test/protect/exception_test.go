@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -19,7 +20,7 @@ func editPolicy(a *meshtest.Member, set task.Patch) string {
 	a.T.Helper()
 	change, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "everything", Set: set})
 	a.Check(err)
-	return strings.Join(say.Texts(say.Style{Self: a.Name}.PolicyChange(change)), "\n")
+	return strings.Join(phrase.Strings(say.Texts(say.Style{Self: a.Name}.PolicyChange(change))), "\n")
 }
 
 func wantWords(t *testing.T, text string, words ...string) {
@@ -42,7 +43,7 @@ func exceptionsOf(a *meshtest.Member, policy string) string {
 	a.T.Helper()
 	p, err := a.Policy(a.Ctx(), control.PolicyRequest{Policy: policy})
 	a.Check(err)
-	return strings.Join(say.Texts(say.Style{}.Exceptions(p)), "\n")
+	return strings.Join(phrase.Strings(say.Texts(say.Style{}.Exceptions(p))), "\n")
 }
 
 func TestPolicyEdit_KeepsAndNamesALongerHistory(t *testing.T) {
@@ -90,7 +91,7 @@ func TestApply_RestoresExceptions(t *testing.T) {
 		const table = "[[exception]]\npolicy = 'everything'\nshare = 'films'\nevery = '1h'\n"
 		applied, err := a.Apply(a.Ctx(), control.Apply{TOML: table})
 		a.Check(err)
-		wantWords(t, strings.Join(applied.Warnings, "\n"), `line 1: ignored, because policy everything has no such copy of "films"`)
+		wantWords(t, strings.Join(phrase.Strings(applied.Warnings), "\n"), `line 1: ignored, because policy everything has no such copy of "films"`)
 		_, err = a.Apply(a.Ctx(), control.Apply{TOML: strings.ReplaceAll(table, "everything", "other")})
 		meshtest.WantCode(t, err, problem.CodePolicyNotFound)
 	})
@@ -174,7 +175,7 @@ func TestProtect_NamesThePatternsThatEnd(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		a.MustProtect(control.SetPolicy{To: []string{"usb"}, Set: task.Patch{Ignore: new("*.iso")}})
 		done := a.MustProtect(control.SetPolicy{To: []string{"usb"}, Set: task.Patch{Ignore: new("*.mkv")}})
-		wantWords(t, strings.Join(say.Texts(say.Style{Self: a.Name}.Protected(done)), "\n"),
+		wantWords(t, strings.Join(phrase.Strings(say.Texts(say.Style{Self: a.Name}.Protected(done))), "\n"),
 			"Newly ignored: *.mkv. No longer ignored, and uploaded by the next run: *.iso.")
 	})
 }
@@ -184,14 +185,14 @@ func TestApply_ShowsTheCopiesAndHistoriesThatItChanges(t *testing.T) {
 		a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("7d")}}, "photos")
 		exported := a.MustExport()
 		done := a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("2y")}})
-		if text := strings.Join(say.Texts(say.Style{}.Protected(done)), "\n"); strings.Contains(text, "keeps its own") {
+		if text := strings.Join(phrase.Strings(say.Texts(say.Style{}.Protected(done))), "\n"); strings.Contains(text, "keeps its own") {
 			t.Errorf("photos gets two years like the others, but the result is:\n%s", text)
 		}
 		a.MustProtect(control.SetPolicy{Exclude: []string{"docs"}})
 		for _, isDry := range []bool{true, false} {
 			applied, err := a.Apply(a.Ctx(), control.Apply{TOML: exported, Dry: control.Dry{DryRun: isDry}})
 			a.Check(err)
-			text := strings.Join(say.Texts(say.Style{}.EditedHistory(applied.History)), "\n")
+			text := strings.Join(phrase.Strings(say.Texts(say.Style{}.EditedHistory(applied.History))), "\n")
 			if !strings.Contains(text, "2 years → 7 days") || strings.Contains(text, "keeps its own") {
 				t.Errorf("the history changes as follows:\n%s", text)
 			}

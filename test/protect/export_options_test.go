@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -66,12 +67,12 @@ func TestApply_ChecksEveryOptionBeforeItChangesOne(t *testing.T) {
 		before := a.MustExport()
 		for _, bad := range []string{"lanes = 'pigeon'", "limit = 'soon'", "colour = 'red'"} {
 			_, err := a.Apply(a.Ctx(), control.Apply{TOML: "[[local]]\nsite = 'office'\n[[appliance]]\nname = 'nas-b'\n" + bad})
-			if err == nil || !strings.HasPrefix(problem.AsError(err).Msg, "line 5: ") || a.MustExport() != before {
+			if err == nil || !strings.HasPrefix(problem.AsError(err).Msg.String(), "line 5: ") || a.MustExport() != before {
 				t.Errorf("%s: got %v, and the export:\n%s", bad, err, a.MustExport())
 			}
 		}
 		applied, err := a.Apply(a.Ctx(), control.Apply{TOML: "[[vault]]\nname = 'cloud'\nlimit = '1M'\n"})
 		a.Check(err)
-		wantWords(t, strings.Join(applied.Warnings, "\n"), `line 1: ignored, because there is no vault "cloud"`)
+		wantWords(t, strings.Join(phrase.Strings(applied.Warnings), "\n"), `line 1: ignored, because there is no vault "cloud"`)
 	})
 }

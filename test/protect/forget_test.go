@@ -81,7 +81,7 @@ func TestForgetShare_KeepsPinnedSnapshots(t *testing.T) {
 		_, err := b.PinSnapshot(b.Ctx(), control.PinSnapshot{Share: "photos/raw@nas-a", Snapshot: name})
 		b.Check(err)
 		forget(a, "photos", false)
-		if done := forget(b, "photos@nas-a", false); len(done.Deleted) > 0 || !strings.Contains(done.Kept[0].Reason, "photos/raw@nas-a") {
+		if done := forget(b, "photos@nas-a", false); len(done.Deleted) > 0 || !strings.Contains(done.Kept[0].Reason.String(), "photos/raw@nas-a") {
 			t.Errorf("the result is %+v", done)
 		}
 		b.WantFile(b.NewestPath("photos@nas-a"), "one", "good")

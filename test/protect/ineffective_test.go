@@ -60,7 +60,7 @@ func TestRollback_WarnsOfATimeInTheFuture(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		for to, want := range map[string]bool{"11pm": true, "today": false, "now": false, "latest": false} {
 			got := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"docs"}, To: to})).Warnings
-			if strings.Contains(strings.Join(got, "\n"), "in the future") != want {
+			if strings.Contains(strings.Join(got.Strings(), "\n"), "in the future") != want {
 				a.T.Errorf("%s: the warnings are %q", to, got)
 			}
 		}

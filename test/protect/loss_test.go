@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
@@ -15,7 +16,9 @@ import (
 
 var onlyPreview = control.Dry{DryRun: true}
 
-func textOf(plan *control.Plan) string { return strings.Join(say.Texts(plan.Facts), "\n") }
+func textOf(plan *control.Plan) string {
+	return strings.Join(phrase.Strings(say.Texts(plan.Facts)), "\n")
+}
 
 // addVersions gives photos some more snapshots in every place.
 func addVersions(a *meshtest.Member, versions ...string) {
@@ -122,7 +125,7 @@ func TestFullPlace_NamesTheShareWhoseHistoryHoldsTheSpace(t *testing.T) {
 		turnOn := control.SetPolicy{Name: "everything", Set: task.Patch{WhenFull: new(task.Thin)}}
 		done, err := p.a.EditPolicy(p.a.Ctx(), turnOn)
 		p.a.Check(err)
-		wantWords(t, strings.Join(say.Texts(say.Style{}.PolicyChange(done)), "\n"),
+		wantWords(t, strings.Join(phrase.Strings(say.Texts(say.Style{}.PolicyChange(done))), "\n"),
 			"It is full: the next run deletes 1 snapshot and 1 of nested subvolumes, which makes room.", "photos: no place keeps its snapshot of ")
 		if len(say.PolicyLosses(done)) > 0 {
 			t.Errorf("thinning has gained a question: %v", say.PolicyLosses(done))

@@ -31,7 +31,7 @@ func TestDisk_MountedWithSubvolIsNotAway(t *testing.T) {
 				a.WantSyncFailure(trouble)
 				a.WantSyncFailure(remount)
 				warnings := a.Overview().Warnings
-				if len(warnings) != 1 || !strings.Contains(warnings[0].Text, trouble) || warnings[0].Hints[0].String() != remount {
+				if len(warnings) != 1 || !strings.Contains(warnings[0].Text.String(), trouble) || warnings[0].Hints[0].String() != remount {
 					r.T.Errorf("the warnings are %+v", warnings)
 				}
 				_, err := a.RecoveryPlan(a.Ctx(), control.Recover{Scope: &control.RecoveryScope{Disk: path}})

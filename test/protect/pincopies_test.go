@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -56,7 +57,7 @@ func TestPin_WithCopiesCoversOwnDisksUntilUnpinned(t *testing.T) {
 		r.Usb1.Unmount(fs.ErrNotExist)
 		time.Sleep(time.Minute)
 		change = pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true})
-		if !strings.Contains(strings.Join(change.Warnings, "\n"), "does not cover nas-a:usb1") {
+		if !strings.Contains(strings.Join(phrase.Strings(change.Warnings), "\n"), "does not cover nas-a:usb1") {
 			t.Errorf("without the disk, the result is %+v", change)
 		}
 	})
@@ -116,7 +117,7 @@ func TestPin_NamesThePlaceThatLacksTheSnapshot(t *testing.T) {
 		a.Write("photos", map[string]string{"new": "only on nas-b"})
 		a.Check(a.API.Sync(a.Ctx(), control.SyncShares{To: "nas-b"}, func(control.Sync) error { return nil }))
 		change := pinLatest(a, control.PinSnapshot{Share: "photos"})
-		if len(change.Warnings) != 1 || !strings.Contains(change.Warnings[0], "does not cover nas-c:tank") {
+		if len(change.Warnings) != 1 || !strings.Contains(change.Warnings[0].String(), "does not cover nas-c:tank") {
 			t.Errorf("the result is %+v", change)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
@@ -83,7 +84,7 @@ func TestProtect_KeepsTheLongerHistoryOfAPlace(t *testing.T) {
 		a.MustProtect(control.SetPolicy{To: []string{"nas-c"}, Set: task.Patch{KeepTarget: new("5y")}})
 		done := a.MustProtect(control.SetPolicy{Set: task.Patch{KeepTarget: new("5"), WhenFull: new(task.Thin)}})
 		facts := say.Style{}.Protected(done)
-		wantWords(t, strings.Join(say.Texts(facts), "\n"), "→ 5 snapshots", "photos keeps its own 5 years, and is not thinned")
+		wantWords(t, strings.Join(phrase.Strings(say.Texts(facts)), "\n"), "→ 5 snapshots", "photos keeps its own 5 years, and is not thinned")
 		if done.HistorySeconds != nil || slices.ContainsFunc(facts, func(f control.Fact) bool { return f.Name == "keep" }) {
 			t.Errorf("the result describes the policy instead of the copies: %v", facts)
 		}

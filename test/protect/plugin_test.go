@@ -92,7 +92,7 @@ func TestProtect_LeavesAnUnknownVaultAloneAndAddsAnother(t *testing.T) {
 		a.Check(err)
 
 		done := protectToDisk(a, toDisk(disk.Path))
-		if len(done.OtherCopies) != 1 || !strings.Contains(done.OtherCopies[0], "recover --from "+disk.Path+"/vault") {
+		if len(done.OtherCopies) != 1 || !strings.Contains(done.OtherCopies[0].String(), "recover --from "+disk.Path+"/vault") {
 			a.T.Errorf("protect found %q", done.OtherCopies)
 		}
 		a.WantSynced()

@@ -21,7 +21,7 @@ func TestPolicy_ReplacesOfflineTargetAndReportsSurplus(t *testing.T) {
 		time.Sleep(time.Minute)
 		meshtest.WantProtection("too_few_copies", a, f.Nodes[2])
 		a.WantMention("nas-b has been offline")
-		if reason := a.ProtectionOf("photos").Reason; reason != "photos: 1 of 2 copies; nas-b is offline." {
+		if reason := a.ProtectionOf("photos").Reason; reason.String() != "photos: 1 of 2 copies; nas-b is offline." {
 			f.T.Errorf("the reason is %q", reason)
 		}
 		time.Sleep(2 * time.Minute)

@@ -184,7 +184,7 @@ func (u *removablePool) wantRunEndsWithItsPool() {
 	u.a.Eventually(lab.Patience, "the run fails", func() bool {
 		run := lab.Items[control.Run](u.a, "task", "history", u.task)[0]
 		return run.Result == control.ResultFailed &&
-			strings.Contains(run.Error.Msg, "pool tank is not mounted: it was unmounted")
+			strings.Contains(run.Error.Msg.String(), "pool tank is not mounted: it was unmounted")
 	})
 	u.a.Must("task", "edit", u.task, "--bwlimit", "off")
 	u.follow("mount UUID=")

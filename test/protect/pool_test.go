@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -32,7 +33,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		b.WantWarning(control.Degraded, "pool tank is not mounted: another file system is at /fake/tank")
 
 		plan, err := b.AdoptPool(b.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
-		if err != nil || plan.Plan == nil || plan.Plan.Would != "use the disk at /fake/tank as pool tank" {
+		if err != nil || plan.Plan == nil || plan.Plan.Would.String() != "use the disk at /fake/tank as pool tank" {
 			t.Errorf("plan is %+v, %v", plan.Plan, err)
 		}
 		time.Sleep(3 * time.Minute)
@@ -73,7 +74,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
 		if err != nil ||
 			!slices.ContainsFunc(plan.Plan.Facts, func(fact control.Fact) bool {
-				return strings.HasSuffix(fact.Text, restore)
+				return strings.HasSuffix(fact.Text.String(), restore)
 			}) {
 			t.Errorf("adoption: %+v, %v", plan.Plan, err)
 		}
@@ -196,7 +197,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 			Share: "films", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
 		})
 		if no, ok := errors.AsType[*problem.Error](err); !ok ||
-			!slices.ContainsFunc(no.Facts, func(s string) bool { return strings.Contains(s, "usb") }) {
+			!slices.ContainsFunc(phrase.Strings(no.Facts), func(s string) bool { return strings.Contains(s, "usb") }) {
 			f.T.Errorf("a share that may be in the broken pool: %+v", no)
 		}
 		b.NewShare("mail", map[string]string{"one": "1"})

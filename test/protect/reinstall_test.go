@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -189,7 +190,7 @@ func TestProtect_NamesThePoolOfAnEarlierInstallation(t *testing.T) {
 		a.MustAddVault("other")
 		done, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: meshtest.HourlyTo("other")})
 		a.Check(err)
-		if got := strings.Join(done.Uncopied, "\n"); !strings.Contains(got, "last used by another appliance") {
+		if got := strings.Join(phrase.Strings(done.Uncopied), "\n"); !strings.Contains(got, "last used by another appliance") {
 			a.T.Errorf("protect explains its lack of shares with %q", got)
 		}
 		_, err = syncTo(a, "")
@@ -215,7 +216,7 @@ func TestRecover_NamesANewerVaultOnTheDisk(t *testing.T) {
 		warningsFor := func(v meshtest.Vault) string {
 			plan, err := spare.RecoveryPlan(spare.Ctx(), control.Recover{Scope: &control.RecoveryScope{Vault: new(takeOverRequest(v))}})
 			spare.Check(err)
-			return strings.Join(plan.Warnings, "\n")
+			return strings.Join(plan.Warnings.Strings(), "\n")
 		}
 		if got := warningsFor(first); !strings.Contains(got, "recover --from "+second.Dir) {
 			a.T.Errorf("the plan for the older vault warns %q", got)

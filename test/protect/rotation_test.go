@@ -128,7 +128,7 @@ func TestRotation_WarnsOnceAboutOverdueDisk(t *testing.T) {
 			return slices.Compact([]string{"nas-a " + level + " disk.overdue", r.Holder.Name + " " + level + " disk.overdue"})
 		}
 		r.WantAlerts(30*time.Minute, alerts("degraded")...)
-		if cause := r.A.OnlyCause("disk.overdue", 2); len(cause.Warnings) != 1 || !strings.Contains(cause.Text, r.Targets()[1]) {
+		if cause := r.A.OnlyCause("disk.overdue", 2); len(cause.Warnings) != 1 || !strings.Contains(cause.Text.String(), r.Targets()[1]) {
 			r.T.Errorf("the cause is %+v", cause)
 		}
 		meshtest.WantProtection("safe safe", r.A)

@@ -136,7 +136,7 @@ func TestApply_ChangesSettingThatDisplaysTheSame(t *testing.T) {
 		if change.Unchanged || change.Task.LimitBytesPerSecond != limitBefore || len(change.Changes) != 1 {
 			f.T.Fatalf("the edit reports %+v", change)
 		}
-		if before, after, _ := strings.Cut(change.Changes[0].Text, " → "); before == after {
+		if before, after, _ := strings.Cut(change.Changes[0].Text.String(), " → "); before == after {
 			f.T.Errorf("the change reads %q", change.Changes[0].Text)
 		}
 	})

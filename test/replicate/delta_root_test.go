@@ -89,7 +89,7 @@ func wantFallback(t *testing.T, source, target *lab.Appliance, d *lab.Document, 
 	insertAt(d, editAt)
 	source.Run("task", "run", deltaTask, "--wait") // the history has the result
 	wantDelta(t, source, target, false)
-	isUnreadable := func(r control.Run) bool { return strings.Contains(r.Reason, syscall.EIO.Error()) }
+	isUnreadable := func(r control.Run) bool { return strings.Contains(r.Reason.String(), syscall.EIO.Error()) }
 	if runs := source.Sends(deltaTask); !slices.ContainsFunc(runs, isUnreadable) {
 		t.Errorf("no run reports the read error: %+v", runs)
 	}

@@ -69,7 +69,7 @@ func TestFirstRun_AlarmsAboutLossSinceSnapshotOfAnotherTool(t *testing.T) {
 			a.Must("sync")
 
 			alarm := a.AwaitWarning("guard.mass_change")
-			if !strings.Contains(alarm.Text, "20 of 20 files") {
+			if !strings.Contains(alarm.Text.String(), "20 of 20 files") {
 				t.Errorf("the warning is %q", alarm.Text)
 			}
 			if _, _, code := a.Run("status", "--check"); code == 0 {
@@ -168,7 +168,7 @@ func TestFirstRun_SnapshotOfAnotherToolIsABaseline(t *testing.T) {
 
 	a.InPool("rm photos/doc2[0-7]")
 	a.Must("sync")
-	if alarm := a.AwaitWarning("guard.mass_change"); !strings.Contains(alarm.Text, "16 of 40 files") {
+	if alarm := a.AwaitWarning("guard.mass_change"); !strings.Contains(alarm.Text.String(), "16 of 40 files") {
 		t.Errorf("the warning is %q", alarm.Text)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
@@ -101,7 +102,7 @@ func TestLocalTarget_CopiesToReplacementDiskOnceAdopted(t *testing.T) {
 		a.Start()
 
 		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb", Dry: control.Dry{DryRun: true}})
-		announced := control.Fact{Name: "task", Text: task + " would send all data to it again"}
+		announced := control.Fact{Name: "task", Text: phrase.Sprintf("%s would send all data to it again", task)}
 		if err != nil || plan.Plan == nil || !slices.Contains(plan.Plan.Facts, announced) {
 			t.Errorf("plan is %+v, %v", plan.Plan, err)
 		}

@@ -109,7 +109,7 @@ func TestLostAck_ShownInProgress(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		p, err := a.RunAt(task, 1)
 		if err != nil || p.Result != control.ResultRunning ||
-			p.Reason != "the answer of nas-b was lost; the next run asks for it" {
+			p.Reason.String() != "the answer of nas-b was lost; the next run asks for it" {
 			t.Errorf("progress is %+v, %v", p, err)
 		}
 		if _, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task}); err != nil {

@@ -75,7 +75,7 @@ func TestWindow_InvalidValueBlocksRuns(t *testing.T) {
 		a.Write("photos", map[string]string{"two": "changed"})
 		time.Sleep(2 * time.Minute)
 		a.WantHistory(task, "1 full ok")
-		if got := a.Shown(task).Reason; got != `its window "weekends" cannot be read; set it with sudo btrmesh task edit photos-nas-b --window` {
+		if got := a.Shown(task).Reason; got.String() != `its window "weekends" cannot be read; set it with sudo btrmesh task edit photos-nas-b --window` {
 			f.T.Errorf("reason is %s", got)
 		}
 		a.Edit(control.EditTask{Task: task, Set: json.RawMessage(`{"window": ""}`)})
@@ -177,7 +177,7 @@ func TestSchedule_RetriesBusyTarget(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		got := last.Shown("share4-nas-f")
 		want := "nas-f: pool tank receives 4 runs already, share0-nas-f, share1-nas-f, share2-nas-f, share3-nas-f (4 at a time)"
-		if got.State != control.StateWaiting || got.Reason != want {
+		if got.State != control.StateWaiting || got.Reason.String() != want {
 			t.Errorf("state is %s: %s, want waiting: %s", got.State, got.Reason, want)
 		}
 		if runs := last.SentRuns("share4-nas-f"); len(runs) != 0 {
@@ -277,7 +277,7 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 		dry := a.Edit(control.EditTask{
 			Task: task, Set: json.RawMessage(`{"every_seconds": 60}`), Dry: control.Dry{DryRun: true},
 		})
-		if dry.Plan == nil || dry.Plan.Would != "edit task photos-nas-b" || a.Shown(task).EverySeconds != 600 {
+		if dry.Plan == nil || dry.Plan.Would.String() != "edit task photos-nas-b" || a.Shown(task).EverySeconds != 600 {
 			t.Errorf("dry run: %+v", dry)
 		}
 		for code, req := range map[string]control.EditTask{

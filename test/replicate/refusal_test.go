@@ -74,7 +74,7 @@ func TestRun_LeavesModifiedReplicaUntouched(t *testing.T) {
 		a.WantState(task, control.StateRefused, "made writable by hand")
 		found, err := b.Replicas(b.Ctx(), control.Where{})
 		if err != nil || found[0].State != control.StateRefused ||
-			found[0].Reason != "made writable by hand: it is writable" {
+			found[0].Reason.String() != "made writable by hand: it is writable" {
 			t.Errorf("replicas are %+v, %v", found, err)
 		}
 		if got := len(b.Committed(a, "photos")); got != 1 {
@@ -324,7 +324,7 @@ func TestStatus_PrefersCurrentReasonToPastFailure(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		if got := a.Shown(task); got.Reason != "service is off" {
+		if got := a.Shown(task); got.Reason.String() != "service is off" {
 			t.Errorf("%s is %s: %q", task, got.State, got.Reason)
 		}
 	})

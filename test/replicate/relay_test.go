@@ -93,7 +93,7 @@ func TestReplica_NotLateAfterSourceRemoval(t *testing.T) {
 		time.Sleep(time.Hour)
 		want := func(state control.State) {
 			all, err := b.Replicas(b.Ctx(), control.Where{})
-			if err != nil || len(all) != 1 || all[0].State != state || !strings.Contains(all[0].Reason, "nas-a") {
+			if err != nil || len(all) != 1 || all[0].State != state || !strings.Contains(all[0].Reason.String(), "nas-a") {
 				f.T.Errorf("%+v, %v; want it %s", all, err, state)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
@@ -129,7 +130,7 @@ func TestHooks_FailedAfterSnapshotIsReportedUntilItSucceeds(t *testing.T) {
 		if exit := a.Overview().Exit(); exit != problem.ExitOK {
 			t.Errorf("status --check exits with %d", exit)
 		}
-		a.WantCondition(control.NoteHookFailed, true)
+		a.WantCondition(warncode.HookFailed, true)
 		if warnings := a.WantSynced().Warnings; len(warnings) != 1 || !strings.Contains(warnings[0], "such container") {
 			t.Errorf("sync warns of %q", warnings)
 		}
@@ -138,12 +139,12 @@ func TestHooks_FailedAfterSnapshotIsReportedUntilItSucceeds(t *testing.T) {
 		hooks.set("after-snapshot", "")
 		a.WriteTree("2")
 		m.WantAlerts(7*time.Minute, "nas-a resolved hook.failed")
-		a.WantCondition(control.NoteHookFailed, false)
+		a.WantCondition(warncode.HookFailed, false)
 
 		hooks.set("after-snapshot", "exit 1")
 		a.WriteTree("3")
 		m.WantAlerts(7*time.Minute, "nas-a degraded hook.failed")
-		_, err := a.DismissNotice(a.Ctx(), control.DismissNotice{Code: control.NoteHookFailed})
+		_, err := a.DismissNotice(a.Ctx(), control.DismissNotice{Code: warncode.HookFailed})
 		a.Check(err)
 		m.WantAlerts(2*time.Minute, "nas-a resolved hook.failed")
 	})

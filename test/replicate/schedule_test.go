@@ -154,7 +154,7 @@ func TestStatus_WarnsOfClockSkew(t *testing.T) {
 				if r := st.Receive[0]; r.State != control.StateOK || *r.LagSeconds < 59 || *r.LagSeconds > 61 {
 					t.Errorf("the replica is %s: %q, with a lag of %g s", r.State, r.Reason, *r.LagSeconds)
 				}
-				if w := st.Warnings; len(w) != 1 || w[0].Text != want {
+				if w := st.Warnings; len(w) != 1 || w[0].Text.String() != want {
 					t.Errorf("warnings are %+v", w)
 				}
 			})

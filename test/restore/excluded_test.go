@@ -58,7 +58,7 @@ func TestRollback_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 		deleteShareWithExcludedParts(a)
 		last := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: "latest"}))
 		a.WantFile("photos", "one", "newer")
-		wantLastCopyOfRaw(a, strings.Join(slices.Concat(last.Shares[0].Warnings, last.Warnings), "\n"))
+		wantLastCopyOfRaw(a, strings.Join(slices.Concat(last.Shares[0].Warnings, last.Warnings).Strings(), "\n"))
 	})
 }
 
@@ -67,7 +67,7 @@ func TestHolder_LeadsToTheLastCopyOfAnExcludedPart(t *testing.T) {
 		"failover": func(a, b *meshtest.Member) string {
 			var warnings []string
 			for _, share := range b.Succeeds(b.TryFailover(a)).Shares {
-				warnings = append(warnings, share.Warnings...)
+				warnings = append(warnings, share.Warnings.Strings()...)
 			}
 			return strings.Join(warnings, "\n")
 		},

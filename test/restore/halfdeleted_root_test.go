@@ -39,9 +39,9 @@ func TestRestore_FolderThatWasDeletedDuringSeveralRuns(t *testing.T) {
 	const earlier = "12 paths from earlier snapshots"
 	wantPrinted(t, a.Must("restore", "photos/Wedding", "--dry-run"), earlier)
 	for name, restore := range map[string]func(to string){
-		"restore": func(to string) { a.Must("restore", "photos/Wedding", "--to", to) },
-		"since":        func(to string) { a.Must("restore", "photos/Wedding", "--since", "yesterday", "--to", to) },
-		"on the NAS":   func(to string) { f.B.Must("restore", "photos/Wedding", "--to", to) },
+		"restore":    func(to string) { a.Must("restore", "photos/Wedding", "--to", to) },
+		"since":      func(to string) { a.Must("restore", "photos/Wedding", "--since", "yesterday", "--to", to) },
+		"on the NAS": func(to string) { f.B.Must("restore", "photos/Wedding", "--to", to) },
 		"from the vault": func(to string) {
 			a.Must("restore", "photos/Wedding", "--from", vault, "--key-file", a.Dir+"/usb.key", "--to", to)
 		},

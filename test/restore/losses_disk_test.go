@@ -147,7 +147,7 @@ func TestRecover_FromAVaultDoesNotAskForAGrantOfTheFormerDisk(t *testing.T) {
 		b.WantCondition("place.former", true)
 		b.WantCondition("share.too_few_copies", true)
 		for _, c := range b.ConditionsOf("share.too_few_copies") {
-			if !strings.Contains(c.Text, "disk usb is not available") || strings.Contains(strings.Join(c.Hints.Strings(), "\n"), "pool allow") {
+			if !strings.Contains(c.Text.String(), "disk usb is not available") || strings.Contains(strings.Join(c.Hints.Strings(), "\n"), "pool allow") {
 				b.T.Errorf("status says %q with the hints %q", c.Text, c.Hints)
 			}
 		}

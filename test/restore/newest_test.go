@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -186,7 +187,7 @@ func TestRecover_ReportsNewerSnapshotOfLateHolder(t *testing.T) {
 		name := newest[len(newest)-1].Dir
 		plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{})
 		d.Check(err)
-		shown := strings.Join(say.Style{}.Recovery(plan), "\n")
+		shown := strings.Join(phrase.Strings(say.Style{}.Recovery(plan)), "\n")
 		if !strings.Contains(shown, "--at "+name+" --as photos-"+name) || strings.Contains(shown, "photos: already in") {
 			f.T.Errorf("the plan does not report %s:\n%s", name, shown)
 		}
@@ -254,7 +255,7 @@ func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 		c.Replace("nas-a", d)
 		plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{})
 		d.Check(err)
-		if shown := strings.Join(say.Style{}.Recovery(plan), "\n"); !strings.Contains(shown, "everything: copy all to 2 other appliances") {
+		if shown := strings.Join(phrase.Strings(say.Style{}.Recovery(plan)), "\n"); !strings.Contains(shown, "everything: copy all to 2 other appliances") {
 			f.T.Errorf("the plan does not show the policy:\n%s", shown)
 		}
 		meshtest.WantCode(f.T, d.RecoverAll(), problem.CodeRunFailed)

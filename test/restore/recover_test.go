@@ -127,7 +127,7 @@ func TestRecover_WarnsOfMassChange(t *testing.T) {
 			}
 		}
 		b.Replace("nas-a", c)
-		if plan, err := c.RecoveryPlan(c.Ctx(), control.Recover{}); err != nil || !strings.Contains(strings.Join(plan.Warnings, " "), good) {
+		if plan, err := c.RecoveryPlan(c.Ctx(), control.Recover{}); err != nil || !strings.Contains(strings.Join(plan.Warnings.Strings(), " "), good) {
 			f.T.Errorf("the plan does not name %s: %+v, %v", good, plan, err)
 		}
 	})
@@ -155,7 +155,7 @@ func TestRecover_WarnsOfDisabledTask(t *testing.T) {
 		d := f.Nodes[3]
 		f.Nodes[1].Replace("nas-a", d)
 		plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{})
-		if err != nil || !strings.Contains(strings.Join(plan.Warnings, "\n"), "task enable photos-nas-b") {
+		if err != nil || !strings.Contains(strings.Join(plan.Warnings.Strings(), "\n"), "task enable photos-nas-b") {
 			f.T.Errorf("warnings: %q, %v", plan.Warnings, err)
 		}
 	})

@@ -68,7 +68,7 @@ func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
 	meshtest.WithRecoveredHolder(t, meshtest.ProtectByPolicy, func(c, d *meshtest.Member) {
 		const hint = "sudo btrmesh appliance trust nas-c"
 		isReported := func(w control.Condition) bool {
-			return w.Level == control.Degraded && strings.Contains(w.Text, "photos-nas-c") && strings.Contains(w.Hints[0].String(), hint)
+			return w.Level == control.Degraded && strings.Contains(w.Text.String(), "photos-nas-c") && strings.Contains(w.Hints[0].String(), hint)
 		}
 		if warnings := d.Overview().Warnings; !slices.ContainsFunc(warnings, isReported) {
 			d.T.Errorf("the warnings are %+v", warnings)

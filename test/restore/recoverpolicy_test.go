@@ -19,7 +19,7 @@ func wantOmission(m *meshtest.Member, command string) {
 	if result.Error != nil {
 		m.T.Fatal(result.Error)
 	}
-	for _, text := range []string{strings.Join(plan.Warnings, "; "), result.Warning} {
+	for _, text := range []string{strings.Join(plan.Warnings.Strings(), "; "), result.Warning} {
 		if strings.Count(text, "is not restored") != 1 || !strings.Contains(text, command) {
 			m.T.Errorf("the warnings are %q, want %q once", text, command)
 		}

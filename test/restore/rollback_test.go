@@ -135,7 +135,7 @@ func TestRollback_LeavesANewerSubvolumeAndSaysSo(t *testing.T) {
 		good := meshtest.SpoilTree(a)
 		a.NewShare("photos/new", map[string]string{"three": "new"})
 		a.Cluster.Advance(6 * time.Minute)
-		if warnings := a.RollBack("photos", good).Warnings; len(warnings) != 1 || !strings.Contains(warnings[0], "photos/new") {
+		if warnings := a.RollBack("photos", good).Warnings; len(warnings) != 1 || !strings.Contains(warnings[0].String(), "photos/new") {
 			a.T.Errorf("the warnings are %q, want one about photos/new", warnings)
 		}
 		wantGoodTree(a)

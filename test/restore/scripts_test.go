@@ -120,7 +120,7 @@ func TestRestore_WarnsOfMassChange(t *testing.T) {
 		wantWarning("", "newest", true)
 		wantWarning(attacked, "named", true)
 		a.Write("docs", map[string]string{"later": "1"})
-		if change := a.RollBack("docs", attacked); !strings.Contains(strings.Join(change.Warnings, " "), good) {
+		if change := a.RollBack("docs", attacked); !strings.Contains(strings.Join(change.Warnings.Strings(), " "), good) {
 			a.T.Errorf("the rollback warns of %q", change.Warnings)
 		}
 		b.Halt()

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
@@ -50,7 +51,7 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 		meshtest.WantCode(t, a.RestoreAs(control.RestoreShare{Share: task, As: "photos-then", At: old}), problem.CodeShareExists)
 		err = a.RestoreAs(control.RestoreShare{Share: task, As: "x", At: "20010101T000000Z"})
 		if none, ok := errors.AsType[*problem.Error](err); !ok || none.Code != problem.CodeSnapshotNotFound ||
-			len(none.Facts) != len(b.Committed(a, "photos")) || !slices.Contains(none.Facts, old) {
+			len(none.Facts) != len(b.Committed(a, "photos")) || !slices.Contains(phrase.Strings(none.Facts), old) {
 			t.Errorf("for an unknown snapshot: %+v", err)
 		}
 		a.View(func(tx *state.Tx) error {

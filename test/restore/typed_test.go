@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -49,7 +50,7 @@ func TestRollback_ReadsDatesAsTheyAreTyped(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.Write("docs", map[string]string{"letter": "bad"})
 		e := a.TryRollback(control.Rollback{Shares: []string{"docs"}, To: "01/02/2000"}).Error
-		if e == nil || e.Code != problem.CodeSnapshotNotFound || !strings.Contains(strings.Join(e.Facts, " "), "day and month") {
+		if e == nil || e.Code != problem.CodeSnapshotNotFound || !strings.Contains(strings.Join(phrase.Strings(e.Facts), " "), "day and month") {
 			a.T.Errorf("an ambiguous date gives %+v", e)
 		}
 		a.RollBack("docs", time.Now().AddDate(0, 0, 1).Format("02.01.2006"))

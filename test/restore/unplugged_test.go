@@ -98,7 +98,7 @@ func TestUnpluggedDisk_FailsNothingThatItCannotChange(t *testing.T) {
 
 		a.SwapDisk()
 		plan := previewOf(a, everything)
-		if len(plan.Gaps) > 0 || !strings.Contains(strings.Join(plan.Warnings, "\n"), "nas-a:usb is unplugged") {
+		if len(plan.Gaps) > 0 || !strings.Contains(strings.Join(plan.Warnings.Strings(), "\n"), "nas-a:usb is unplugged") {
 			a.T.Errorf("the plan has the gaps %+v and the warnings %q", plan.Gaps, plan.Warnings)
 		}
 		a.Check(recoverOntoNewDisk(a))

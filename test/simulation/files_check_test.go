@@ -104,7 +104,7 @@ func (f *filing) checkRollback() {
 	if result.Error != nil {
 		f.fail("the rollback failed: %s", result.Error.Text())
 	}
-	f.checkResult(name, filedShare, strings.Join(slices.Concat(result.Warnings, result.Shares[0].Warnings), "; "))
+	f.checkResult(name, filedShare, strings.Join(slices.Concat(result.Warnings, result.Shares[0].Warnings).Strings(), "; "))
 }
 
 // checkResult requires that a restore has returned each part, or that its warnings name the part or one around it.

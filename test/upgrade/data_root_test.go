@@ -140,7 +140,7 @@ func (h markedHistory) wantShown(holder *lab.Appliance) {
 		return
 	}
 	music := lab.Items[control.Snapshot](holder, "snapshot", "list", "music@nas-a")
-	if !slices.ContainsFunc(music, func(s control.Snapshot) bool { return strings.HasPrefix(s.Copies[0].Problem, "damaged") }) {
+	if !slices.ContainsFunc(music, func(s control.Snapshot) bool { return strings.HasPrefix(s.Copies[0].Problem.String(), "damaged") }) {
 		t.Errorf("%s: no snapshot is marked as damaged: %+v", holder.Name, music)
 	}
 }

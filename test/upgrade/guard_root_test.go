@@ -124,7 +124,7 @@ func awaitCause(a *lab.Appliance, what string, is func(control.Cause) bool) cont
 func isMassChange(c control.Cause) bool { return c.Code == "guard.mass_change" }
 
 func isAccusation(c control.Cause) bool {
-	return isMassChange(c) && strings.HasPrefix(c.Text, accusation)
+	return isMassChange(c) && strings.HasPrefix(c.Text.String(), accusation)
 }
 
 func isRaisedBy(holder *lab.Appliance) func(control.Cause) bool {

@@ -39,7 +39,7 @@ func TestRelease_OlderMemberIsRefusedWithOneAlert(t *testing.T) {
 	current.Refuses(problem.ExitTransfer, "upgrade btrmesh on old", "task", "run", toOld, "--wait")
 	old.Refuses(problem.ExitTransfer, "upgrade btrmesh on old", "task", "run", fromOld, "--wait")
 	const want = "old (last known version 1.2.0) is too old to replicate with this appliance: upgrade btrmesh on old"
-	if got := warningsOf(current); len(got) != 1 || !isIncompatible(got[0]) || !strings.Contains(got[0].Text, want) {
+	if got := warningsOf(current); len(got) != 1 || !isIncompatible(got[0]) || !strings.Contains(got[0].Text.String(), want) {
 		t.Errorf("warnings = %+v, want only %q", got, want)
 	}
 

@@ -102,7 +102,7 @@ func TestDoctor_SaysWhetherABucketResistsAnAttacker(t *testing.T) {
 			meshtest.WithBucket(t, options, func(a, _ *meshtest.Member, _ *s3test.Fake, _ control.AddVault) {
 				found, err := a.Doctor(a.Ctx(), control.DoctorRequest{Only: "vaults"})
 				a.Check(err)
-				if isOK := found[0].Result == control.CheckOK; !strings.Contains(found[0].Text, want) || isOK != options.Restricted {
+				if isOK := found[0].Result == control.CheckOK; !strings.Contains(found[0].Text.String(), want) || isOK != options.Restricted {
 					a.T.Errorf("doctor finds %+v, want %q", found, want)
 				}
 			})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -224,7 +225,7 @@ func TestAddVault_RefusesStorageThatCannotWork(t *testing.T) {
 			meshtest.WantError(a.T, err, problem.CodePoolAbsent, want)
 		}
 		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "cloud", Location: "s3://bucket/path", Credentials: server.Credentials})
-		if err == nil || !strings.Contains(strings.Join(problem.AsError(err).Facts, "\n"), "endpoint is missing") {
+		if err == nil || !strings.Contains(strings.Join(phrase.Strings(problem.AsError(err).Facts), "\n"), "endpoint is missing") {
 			a.T.Errorf("got %v for a bucket without its endpoint", err)
 		}
 		server.Inject(nil)
@@ -238,7 +239,7 @@ func TestAddVault_RefusesStorageThatCannotWork(t *testing.T) {
 func wantInStatus(m *meshtest.Member, level, words string) {
 	m.T.Helper()
 	all := m.Overview().Warnings
-	if !slices.ContainsFunc(all, func(c control.Condition) bool { return c.Level == level && strings.Contains(c.Text, words) }) {
+	if !slices.ContainsFunc(all, func(c control.Condition) bool { return c.Level == level && strings.Contains(c.Text.String(), words) }) {
 		m.T.Errorf("the warnings are %+v, want %s: %q", all, level, words)
 	}
 }

@@ -44,7 +44,7 @@ func TestVault_UnlockLetsARecoveryStartAtOnce(t *testing.T) {
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		must(a.T, err)
 		would, err := spare.UnlockVault(spare.Ctx(), control.UnlockVault{Vault: "usb", Dry: control.Dry{DryRun: true}})
-		if err != nil || !strings.Contains(would.Plan.Would, `the lock of "nas-a"`) {
+		if err != nil || !strings.Contains(would.Plan.Would.String(), `the lock of "nas-a"`) {
 			a.T.Fatalf("the dry run returned %+v, %v", would.Plan, err)
 		}
 		plan, err := spare.RecoveryPlan(spare.Ctx(), control.Recover{})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/s3test"
@@ -19,7 +20,7 @@ import (
 const untilChecked = "does not count as a copy until it is checked"
 
 func saysUnchecked(change control.VaultChange) bool {
-	return slices.ContainsFunc(change.Warnings, func(w string) bool { return strings.Contains(w, untilChecked) })
+	return slices.ContainsFunc(phrase.Strings(change.Warnings), func(w string) bool { return strings.Contains(w, untilChecked) })
 }
 
 // mustMove gives a vault a new location, and expects to hear that it needs a check.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
@@ -159,7 +160,7 @@ func TestRestic_LostApplianceIsRecovered(t *testing.T) {
 			withRestic(t, func(a, spare *meshtest.Member, u *resticUser) {
 				a.Halt()
 				c.use(u)
-				wantWarning(a.T, takeOver(spare, u.Vault).Warnings, c.warning)
+				wantWarning(a.T, takeOver(spare, u.Vault).Warnings.Strings(), c.warning)
 				if got := spare.Vault(onlyVault(spare)).Snapshots; got != 4 && !c.deletes {
 					a.T.Errorf("the vault has %d snapshots, want 4", got)
 				}
@@ -260,7 +261,7 @@ func TestRestic_RecoveryNamesAMissingPart(t *testing.T) {
 			withRestic(t, func(a, spare *meshtest.Member, u *resticUser) {
 				a.Halt()
 				u.run(command)
-				wantWarning(a.T, takeOver(spare, u.Vault).Warnings, "no snapshot of photos/raw")
+				wantWarning(a.T, takeOver(spare, u.Vault).Warnings.Strings(), "no snapshot of photos/raw")
 				meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRunFailed, "--allow-missing")
 				spare.Check(spare.Recover(spare.Ctx(), control.Recover{AllowMissing: true}, func(control.Operation) error { return nil }))
 				spare.WantExactly("photos", u.want)
@@ -278,7 +279,7 @@ func TestRestic_RepairedSnapshotHasTheOtherFiles(t *testing.T) {
 		bySize := func(x, y string) int { return int(sizeOf(a.T, x) - sizeOf(a.T, y)) }
 		must(a.T, os.Remove(slices.MaxFunc(files(a.T, u.Vault, "data/*/*"), bySize)))
 		u.run("repair index; repair snapshots --forget")
-		wantWarning(a.T, takeOver(spare, u.Vault).Warnings, "missing or incomplete")
+		wantWarning(a.T, takeOver(spare, u.Vault).Warnings.Strings(), "missing or incomplete")
 		spare.Check(spare.RecoverAll())
 		u.want["lost"] = ""
 		spare.WantExactly("photos", u.want)
@@ -308,7 +309,7 @@ func TestRestic_RecoveryFailsIfItPassesOverEverything(t *testing.T) {
 		u.run("forget --host nas-a --unsafe-allow-remove-all; recover")
 		added, err := spare.AddVault(spare.Ctx(), control.AddVault{Name: "usb", Location: u.Dir, Key: u.Key})
 		spare.Check(err)
-		wantWarning(a.T, added.Warnings, "1 snapshot of other programs")
+		wantWarning(a.T, phrase.Strings(added.Warnings), "1 snapshot of other programs")
 		meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRestoreIncomplete, "restic restore")
 	})
 }
@@ -343,7 +344,7 @@ func TestRestic_RevokedKeyIsNotPutBack(t *testing.T) {
 				if name == "remove" { // the owner has forgotten the password
 					change, err := a.RekeyVault(a.Ctx(), control.RekeyVault{Vault: "usb"})
 					a.Check(err)
-					wantWarning(a.T, change.Warnings, "1 other key")
+					wantWarning(a.T, phrase.Strings(change.Warnings), "1 other key")
 					u.Key = change.Sheet.Key
 				}
 				_, err := a.ConfirmVault(a.Ctx(), control.ConfirmVault{Vault: "usb", Key: u.Key})

@@ -94,7 +94,7 @@ func TestWeb_ReplaceTargetNamesItsLastingEffects(t *testing.T) {
 		page := a.Browse()
 		for _, effect := range []string{"all policies may then put copies on nas-c", "nas-c replaces nas-b in everything"} {
 			page.WantText(guide+"?do=replace-target", effect)
-			if !slices.ContainsFunc(would.Plan.Facts, func(f control.Fact) bool { return strings.Contains(f.Text, effect) }) {
+			if !slices.ContainsFunc(would.Plan.Facts, func(f control.Fact) bool { return strings.Contains(f.Text.String(), effect) }) {
 				a.T.Errorf("the dry run lacks %q: %+v", effect, would.Plan.Facts)
 			}
 		}

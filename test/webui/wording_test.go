@@ -80,7 +80,7 @@ func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 		wantPlain(a, "/shares/tank:documents")
 		wantPlain(a, "/?do=rollback&state=alarm")
 		wantPlain(a, "/doctor", "2 of 2 replicated shares at risk")
-		if text := a.OnlyCause("guard.mass_change", 3).Text; !strings.HasPrefix(text, "many files on nas-a were deleted or rewritten") {
+		if text := a.OnlyCause("guard.mass_change", 3).Text; !strings.HasPrefix(text.String(), "many files on nas-a were deleted or rewritten") {
 			a.T.Errorf("the alert says %q", text)
 		}
 

@@ -1,10 +1,14 @@
 package model
 
-import "strings"
+import (
+	"strings"
+
+	"btrmesh/internal/phrase"
+)
 
 // A vault takes part in tasks, policies and reports as a pool of the appliance that writes it. The name of that
 // pool is the name of the vault after vaultPrefix.
-const vaultPrefix = "vault/"
+const vaultPrefix = phrase.VaultPrefix
 
 // VaultPool returns the pool name of a vault.
 func VaultPool(vault string) string { return vaultPrefix + vault }

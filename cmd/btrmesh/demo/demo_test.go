@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/image"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -166,7 +167,7 @@ func TestMakeWorkDir_RequiresEmptyDirectory(t *testing.T) {
 func TestCheckFree_RejectsSmallDisk(t *testing.T) {
 	d := demo{dir: t.TempDir()}
 	e, ok := errors.AsType[*problem.Error](d.checkFree(tree{}, 1<<60))
-	if !ok || e.Code != codeNoSpace || !strings.Contains(e.Msg, "1.0 EiB") {
+	if !ok || e.Code != codeNoSpace || !strings.Contains(e.Msg.String(), "1.0 EiB") {
 		t.Errorf("an exbibyte: %+v", e)
 	}
 	must(t, d.checkFree(tree{}, 1))
@@ -182,12 +183,12 @@ func TestDemo_ReportsCause(t *testing.T) {
 	}{
 		"well":                             {nil, nil, nil, ""},
 		"a command failed":                 {nil, exited, nil, "the demo failed: exit status 1."},
-		"a daemon died":                    {died, exited, nil, died.Msg},
-		"a daemon died during the visit":   {died, nil, nil, died.Msg},
+		"a daemon died":                    {died, exited, nil, died.Msg.String()},
+		"a daemon died during the visit":   {died, nil, nil, died.Msg.String()},
 		"interrupted":                      {errors.New("interrupt signal received"), exited, nil, "interrupted."},
 		"the end of the visit":             {errors.New("interrupt signal received"), nil, nil, ""},
 		"something is left":                {nil, nil, []*appliance{busy}, "the demo failed: still running"},
-		"something is left, and it failed": {nil, died, []*appliance{busy}, died.Msg + "\ncleanup also failed: still running"},
+		"something is left, and it failed": {nil, died, []*appliance{busy}, died.Msg.String() + "\ncleanup also failed: still running"},
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		if c.cause != nil {
@@ -197,7 +198,7 @@ func TestDemo_ReportsCause(t *testing.T) {
 		err, got := d.end(ctx, c.err), ""
 		if err != nil {
 			e := problem.AsError(err)
-			got = strings.Join(append([]string{e.Msg}, e.Facts...), "\n")
+			got = strings.Join(append([]string{e.Msg.String()}, phrase.Strings(e.Facts)...), "\n")
 		}
 		if !strings.HasPrefix(got, c.want) || (c.want == "") != (err == nil) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -1,7 +1,6 @@
 package peers
 
 import (
-	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -12,8 +11,10 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/cluster/discover"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 )
 
 // DefaultPort is the default UDP port of an appliance.
@@ -136,8 +137,8 @@ func (s *Set) ListenConditions() []control.Condition {
 		return nil
 	}
 	return []control.Condition{{
-		Code: "address.missing", Level: control.Critical, Hints: hint.List{hint.Say("ip address")},
-		Text: fmt.Sprintf("this machine has no address %s. %s will listen on it once it is assigned.", s.ListenHost,
+		Code: warncode.AddressMissing, Level: control.Critical, Hints: hint.List{hint.Say("ip address")},
+		Text: phrase.Sprintf("this machine has no address %s. %s will listen on it once it is assigned.", s.ListenHost,
 			s.Name()),
 	}}
 }

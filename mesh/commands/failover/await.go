@@ -13,8 +13,8 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/pooladmin"
-	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -48,7 +48,7 @@ func (t *takingOver) awaitSource(ctx context.Context) (unsent []revert.Change, e
 	t.reachable = !t.Inventory.ReportOf(source.ID).At.Before(asked)
 	if !t.reachable {
 		if slices.ContainsFunc(t.senders(), func(l sharetree.Link) bool { return !l.HasSentLast() }) {
-			t.result.Notices = append(t.result.Notices, restore.Notice{Kind: restore.SourceOffline, Appliance: source.Name})
+			t.result.Notices = append(t.result.Notices, finding.Of(finding.SourceOffline{Appliance: source.Name}))
 		}
 		return nil, nil
 	}
@@ -87,9 +87,9 @@ func (t *takingOver) checkHandedOver() error {
 		if !t.dry { // it is too late for a handover
 			next = t.keepClientsAway()
 		}
-		t.result.Notices = append(t.result.Notices, restore.Notice{
-			Kind: restore.NotHandedOver, Appliance: source, Names: namesOf(inUse), Next: next,
-		})
+		t.result.Notices = append(t.result.Notices, finding.Of(finding.NotHandedOver{
+			Appliance: source, Shares: namesOf(inUse), Next: next,
+		}))
 		return nil
 	}
 	return problem.Errorf(problem.CodeNotHandedOver, "%s has not handed over %s, so its latest changes would be left behind.",
@@ -105,16 +105,16 @@ func (t *takingOver) warnOfOriginals(replicas []inventory.Replica) {
 		return
 	}
 	if !t.reachable {
-		t.result.Notices = append(t.result.Notices, restore.Notice{Kind: restore.SourceOffline, Appliance: source.Name})
+		t.result.Notices = append(t.result.Notices, finding.Of(finding.SourceOffline{Appliance: source.Name}))
 		return
 	}
 	inUse := seq.Filter(t.treeWith(source).On(source.ID), func(s *sharetree.Share) bool {
 		return s.IsInUse() && slices.ContainsFunc(relayed, func(r inventory.Replica) bool { return r.Newest().ShareUUID == s.Subvolume })
 	})
 	if len(inUse) > 0 {
-		t.result.Notices = append(t.result.Notices, restore.Notice{
-			Kind: restore.NotHandedOver, Appliance: source.Name, Names: namesOf(sharetree.Outermost(inUse)), Next: t.keepClientsAway(),
-		})
+		t.result.Notices = append(t.result.Notices, finding.Of(finding.NotHandedOver{
+			Appliance: source.Name, Shares: namesOf(sharetree.Outermost(inUse)), Next: t.keepClientsAway(),
+		}))
 	}
 }
 
@@ -160,9 +160,9 @@ func (t *takingOver) grantReturn(ctx context.Context, senders []sharetree.Link) 
 		granted[pool.Name] = append(granted[pool.Name], sender.ShareName)
 	}
 	for pool, shares := range granted {
-		t.result.Notices = append(t.result.Notices, restore.Notice{
-			Kind: restore.ReturnGranted, Appliance: t.req.Source.Name, Pool: pool, Names: shares,
-		})
+		t.result.Notices = append(t.result.Notices, finding.Of(finding.ReturnGranted{
+			Appliance: t.req.Source.Name, Pool: pool, Shares: shares,
+		}))
 	}
 	return nil
 }

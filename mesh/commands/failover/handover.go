@@ -10,6 +10,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -17,6 +18,7 @@ import (
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -99,7 +101,7 @@ func (h *handingOver) run(ctx context.Context) error {
 		change.Unchanged = lifecycle.PhaseOf(t) == task.HandedOver && begun[i].Unchanged
 		change.Notices = h.freezeNotices(begun[i].Share)
 		if len(begun[i].Omitted) > 0 && !h.dry {
-			change.Notices = append(change.Notices, restore.Notice{Kind: restore.Omitted, Names: begun[i].Omitted})
+			change.Notices = append(change.Notices, finding.Of(finding.Omitted{Parts: begun[i].Omitted}))
 		}
 		h.result.Shares = append(h.result.Shares, change)
 	}
@@ -109,7 +111,7 @@ func (h *handingOver) run(ctx context.Context) error {
 		}
 	}
 	for _, pool := range ungranted {
-		notice := restore.Notice{Kind: restore.HandoverUnsent, Appliance: h.req.Target.Name, Pool: pool, Successor: h.Name()}
+		notice := finding.Of(finding.HandoverUnsent{Appliance: h.req.Target.Name, Pool: pool, Successor: h.Name()})
 		h.result.Notices = append(h.result.Notices, notice)
 	}
 	h.result.Next = h.adviser().AfterHandover(links, len(h.req.Shares) == 0)
@@ -296,9 +298,9 @@ func (h *handingOver) await(ctx context.Context, begun tasks.Handover, unsent bo
 }
 
 // waitingFor says why a task has not finished its handover.
-func (h *handingOver) waitingFor(t state.Task) string {
+func (h *handingOver) waitingFor(t state.Task) phrase.Text {
 	if files := h.Runs.Searched(t.Name); files > 0 {
-		return openfiles.Checked(files).String()
+		return phrase.Of(openfiles.Checked(files).String())
 	}
 	last, err := state.Read(h.Store, func(tx *state.Tx) (state.Run, error) {
 		last, _, err := tx.LastRun(t.Name)

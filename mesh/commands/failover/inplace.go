@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
@@ -102,7 +103,7 @@ func (t *takingOver) completeStep(ctx context.Context, p *revert.Plan, root inve
 			p.KeepSaved = true
 		case conflicts.Count > 0:
 			p.LeavesWork = true
-			p.Notices = append(p.Notices, restore.Notice{Kind: restore.UnsentWork, Part: step.Path, Appliance: root.From, Count: conflicts.Count})
+			p.Notices = append(p.Notices, finding.Notice{Part: step.Path, Finding: finding.UnsentWork{Appliance: root.From, Count: conflicts.Count}})
 		}
 	}
 	return nil

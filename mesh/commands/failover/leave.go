@@ -10,9 +10,11 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/source"
@@ -57,7 +59,7 @@ func (svc *Service) selectTakenOver(ctx context.Context, req HandoverRequest) ([
 
 func errNotTakenOver(target, share string) error {
 	return problem.Errorf(problem.CodeShareNotFound, "%s has not taken over %s.", target, share).
-		Fact("--for-good follows a failover").Hint(hint.Status)
+		Fact("%s follows a failover", phrase.Option("--for-good", "leaving for good")).Hint(hint.Status)
 }
 
 // leaveTree ends the failover of one share.
@@ -89,7 +91,7 @@ func (svc *Service) leaveTree(ctx context.Context, tree []sharetree.Link, change
 			return err
 		}
 	case svc.mayHaveUnsentWork(ctx, members):
-		change.Notices = []restore.Notice{{Kind: restore.UnsentWorkLeft, Appliance: svc.Peers.NameOf(tree[0].Target)}}
+		change.Notices = []finding.Notice{{Finding: finding.UnsentWorkLeft{Appliance: svc.Peers.NameOf(tree[0].Target)}}}
 	}
 	left, err := svc.leftBehind(ctx, pool, members)
 	change.Notices = slices.Concat(change.Notices, left, svc.freezeNotices(members[0].Share))
@@ -151,17 +153,17 @@ func (svc *Service) pinUnsentWork(ctx context.Context, pool *pools.Pool, members
 }
 
 // leftBehind names the data of a share that only this appliance may have: its saved states, and the parts that were not sent.
-func (svc *Service) leftBehind(ctx context.Context, pool *pools.Pool, members []source.Subvolume) ([]restore.Notice, error) {
+func (svc *Service) leftBehind(ctx context.Context, pool *pools.Pool, members []source.Subvolume) ([]finding.Notice, error) {
 	root := members[0]
 	standIn := svc.Peers.NameOf(root.Task.Target)
 	taken, err := svc.Catalog.In(pool).TakenOf(ctx, root.Share.UUID)
 	if err != nil {
 		return nil, fmt.Errorf("list the snapshots of %s: %w", root.Share.Name, err)
 	}
-	var notices []restore.Notice
+	var notices []finding.Notice
 	for _, e := range slices.Backward(taken) {
 		if slices.ContainsFunc(e.Pins, model.Pin.SavesState) {
-			notices = append(notices, restore.Notice{Kind: restore.UnsentWorkLeft, Task: root.Task.Name, Snapshot: e.Name, Appliance: standIn})
+			notices = append(notices, finding.Of(finding.UnsentWorkLeft{Task: root.Task.Name, Snapshot: e.Name, Appliance: standIn}))
 		}
 	}
 	var sent []btrfs.Share
@@ -172,7 +174,7 @@ func (svc *Service) leftBehind(ctx context.Context, pool *pools.Pool, members []
 }
 
 // unsentParts returns a notice if the first of some subvolumes has parts besides the others.
-func unsentParts(sent []btrfs.Share, heir string) []restore.Notice {
+func unsentParts(sent []btrfs.Share, heir string) []finding.Notice {
 	var unsent []string
 	for _, rel := range sent[0].Nested {
 		name := path.Join(sent[0].Name, rel)
@@ -183,5 +185,5 @@ func unsentParts(sent []btrfs.Share, heir string) []restore.Notice {
 	if len(unsent) == 0 {
 		return nil
 	}
-	return []restore.Notice{{Kind: restore.UnsentPartsLeft, Names: unsent, Appliance: heir}}
+	return []finding.Notice{{Finding: finding.UnsentPartsLeft{Parts: unsent, Appliance: heir}}}
 }

@@ -14,10 +14,13 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -129,7 +132,8 @@ func (t *takingOver) reportPlaceholder(ctx context.Context, p *revert.Plan, root
 	}
 	if !t.req.Accept.Missing {
 		return problem.Errorf(problem.CodePartMissing, "%s never had the nested subvolume %s, and has saved other files in its place.",
-			root.From, name).Fact("with --allow-missing, %s stays as it is, and those files stay in the replica %s", name, address)
+			root.From, name).
+			Fact("%s, %s stays as it is, and those files stay in the replica %s", fail.IfMissingAllowed, name, phrase.Replica(address))
 	}
 	beside := strings.ReplaceAll(name, "/", "-") + "-from-" + root.From
 	names, err := t.Restores.Namespace(ctx, p.Pool, beside)
@@ -137,8 +141,8 @@ func (t *takingOver) reportPlaceholder(ctx context.Context, p *revert.Plan, root
 		return err
 	}
 	beside = restore.FreeName(ctx, p.Pool, names, beside)
-	p.Notices = append(p.Notices, restore.Notice{
-		Kind: restore.PartUnrelated, Part: part.Path, Appliance: root.From, Names: []string{address, beside},
-	})
+	p.Notices = append(p.Notices, finding.Notice{Part: part.Path, Finding: finding.PartUnrelated{
+		Appliance: root.From, Replica: address, FreeName: beside,
+	}})
 	return nil
 }

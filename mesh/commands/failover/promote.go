@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/event"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 )
 
@@ -63,10 +64,10 @@ func PublishPromoted(ctx context.Context, a *restore.Assembling) error {
 
 // checkParts looks for parts that are promoted already, or whose handover has not finished. While their
 // source can still finish it, that is an error.
-func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore.Choice) ([]restore.Notice, error) {
+func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore.Choice) ([]finding.Notice, error) {
 	inv := svc.Inventory.Current()
 	outer, _ := inv.Writer(r.Route())
-	var notices []restore.Notice
+	var notices []finding.Notice
 	for _, p := range c.Parts {
 		inner, found := f.StoredReplica(r, p.Share)
 		if p.State != nesting.Found || !found {
@@ -86,7 +87,7 @@ func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore
 				Fact("%s may have changes that this replica lacks", r.From).
 				Hint(step.HandOver(svc.Name(), outer.PoolName+":"+outer.ShareName).On(r.From))
 		}
-		notices = append(notices, restore.Notice{Kind: restore.PartInHandover, Part: p.Path, Appliance: r.From})
+		notices = append(notices, finding.Notice{Part: p.Path, Finding: finding.PartInHandover{Appliance: r.From}})
 	}
 	return notices, nil
 }

@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -58,15 +59,15 @@ func (t *takingOver) isInherited(c inventory.Copy) bool {
 	return t.req.Back && c.ID.Source == t.Me && c.Inherited && c.State == inventory.Promoted
 }
 
-func (t *takingOver) explainFirstRun(err error, started []state.Task) restore.Notice {
-	notice := restore.Notice{Kind: restore.FirstRunFailed, Appliance: t.req.Source.Name, Problem: restore.Reason(err)}
+func (t *takingOver) explainFirstRun(err error, started []state.Task) finding.Notice {
+	source := t.req.Source.Name
 	if failed, isRun := asRunError(err); isRun {
-		notice.Problem = restore.Reason(runs.ToldOf(failed))
 		if failed.Code == problem.CodeNotGranted {
-			notice = restore.Notice{Kind: restore.ReturnNotGranted, Appliance: t.req.Source.Name, Pool: started[0].TargetPool, Successor: t.Name()}
+			return finding.Of(finding.ReturnNotGranted{Appliance: source, Pool: started[0].TargetPool, Successor: t.Name()})
 		}
+		err = runs.ToldOf(failed)
 	}
-	return notice
+	return finding.Of(finding.FirstRunFailed{Appliance: source, Problem: restore.Reason(err)})
 }
 
 // protect gives each subvolume of a share a task to the source, and returns those tasks. While the source is away,
@@ -120,7 +121,7 @@ func (t *takingOver) protect(ctx context.Context, r inventory.Replica, change *r
 	for _, sibling := range others {
 		holder := t.Peers.NameOf(sibling.Target)
 		if err := t.sendTo(ctx, r, sibling); err != nil {
-			change.Notices = append(change.Notices, restore.Notice{Kind: restore.HolderUnavailable, Appliance: holder, Problem: restore.Reason(err)})
+			change.Notices = append(change.Notices, finding.Of(finding.HolderUnavailable{Appliance: holder, Problem: restore.Reason(err)}))
 		} else {
 			change.Targets = append(change.Targets, holder)
 		}

@@ -10,8 +10,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/machine/rockstor"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/facts/sharetree"
@@ -19,29 +21,28 @@ import (
 )
 
 // freezeNotices warns if Rockstor will forget a share once it is read-only, and lists the exports that it has now.
-func (svc *Service) freezeNotices(s btrfs.Share) []restore.Notice {
+func (svc *Service) freezeNotices(s btrfs.Share) []finding.Notice {
 	if !svc.Rockstor || s.ReadOnly || s.MadeFrom.IsZero() || !restore.IsAtTop(s.Name) {
 		return nil
 	}
-	names := []string{s.Name}
-	notices := []restore.Notice{{Kind: restore.RockstorForgets, Names: names}}
+	notices := []finding.Notice{{Finding: finding.RockstorForgets{Name: s.Name}}}
 	exports, err := rockstor.Exports(os.DirFS("/"), path.Base(s.Name))
 	for _, export := range exports {
-		notices = append(notices, restore.Notice{Kind: restore.RockstorExport, Names: names, Export: export})
+		notices = append(notices, finding.Of(finding.RockstorExport{Name: s.Name, Export: export}))
 	}
 	if err != nil {
-		notices = append(notices, restore.Notice{Kind: restore.RockstorExportsUnread, Names: names, Problem: err.Error()})
+		notices = append(notices, finding.Of(finding.RockstorExportsUnread{Name: s.Name, Problem: phrase.Cause(err)}))
 	}
 	return notices
 }
 
 // IsFreezeNotice reports whether n is from freezeNotices.
-func IsFreezeNotice(n restore.Notice) bool {
-	return n.Kind == restore.RockstorForgets || n.Kind == restore.RockstorExport || n.Kind == restore.RockstorExportsUnread
+func IsFreezeNotice(n finding.Notice) bool {
+	return finding.Is[finding.RockstorForgets](n) || finding.Is[finding.RockstorExport](n) || finding.Is[finding.RockstorExportsUnread](n)
 }
 
 // freezeNoticesOf is like freezeNotices for a share that may have no task yet.
-func (svc *Service) freezeNoticesOf(ctx context.Context, s *sharetree.Share) ([]restore.Notice, error) {
+func (svc *Service) freezeNoticesOf(ctx context.Context, s *sharetree.Share) ([]finding.Notice, error) {
 	if !svc.Rockstor {
 		return nil, nil
 	}
@@ -98,7 +99,7 @@ func (svc *Service) checkThaw(ctx context.Context, pool *pools.Pool, s btrfs.Sha
 
 // standInName returns the name that the share of o gets in a takeover. A data pool has no "@", so @/home becomes @home
 // on every system.
-func (t *takingOver) standInName(ctx context.Context, o *restore.Order) (string, []restore.Notice, error) {
+func (t *takingOver) standInName(ctx context.Context, o *restore.Order) (string, []finding.Notice, error) {
 	wanted := o.As
 	if rest, isOfSystemDisk := strings.CutPrefix(wanted, restore.SystemPrefix); isOfSystemDisk && restore.CheckParent(o.Pool, wanted) != nil {
 		wanted = "@" + strings.ReplaceAll(rest, "/", "-")

@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -27,7 +28,7 @@ func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, e
 		return nil, fmt.Errorf("list replicas: %w", err)
 	}
 	for _, gap := range all.Gaps {
-		t.result.Notices = append(t.result.Notices, restore.Notice{Kind: restore.PoolUnread, Pool: gap.Pool, Problem: gap.Reason})
+		t.result.Notices = append(t.result.Notices, finding.Of(finding.PoolUnread{Pool: gap.Pool, Problem: gap.Reason}))
 	}
 	tree := t.treeWith(t.req.Source)
 	isSelected := func(r inventory.Replica) bool { return t.selectsUnnamed(tree, r) }

@@ -16,6 +16,7 @@ import (
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
@@ -198,7 +199,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 	if t.req.Back {
 		o.As = cmp.Or(t.vacatedName(ctx, pool, r), o.As)
 	}
-	var renamed []restore.Notice
+	var renamed []finding.Notice
 	if t.req.As == "" {
 		if o.As, renamed, err = t.standInName(ctx, o); err != nil {
 			return revert.Change{}, err

@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -133,16 +134,16 @@ func (svc *Service) undoTree(
 		if err != nil {
 			return err
 		}
-		hasWork = hasWork || slices.ContainsFunc(notices, func(n restore.Notice) bool { return n.Kind == restore.WorkLeft })
+		hasWork = hasWork || slices.ContainsFunc(notices, finding.Is[finding.WorkLeft])
 		change.Notices = append(change.Notices, notices...)
 		original, _ := s.share.Original()
 		switch {
 		case i == 0 && original.IsInHandover():
-			change.Notices = append(change.Notices, restore.Notice{
-				Kind: restore.HomeHandedOver, Appliance: home.Name, Names: []string{original.From.Operand()},
-			})
+			change.Notices = append(change.Notices, finding.Of(finding.HomeHandedOver{
+				Appliance: home.Name, Operand: original.From.Operand(),
+			}))
 		case original.IsStopped():
-			change.Notices = append(change.Notices, restore.Notice{Kind: restore.HomeStopped, Appliance: home.Name, Task: original.Name})
+			change.Notices = append(change.Notices, finding.Of(finding.HomeStopped{Appliance: home.Name, Task: original.Name}))
 		}
 	}
 	if dry || hasWork {
@@ -212,27 +213,27 @@ func (svc *Service) standDown(ctx context.Context, pool *pools.Pool, tree []stan
 }
 
 // workLeftIn returns a notice if a stand-in has, or may have had, files that its home lacks.
-func workLeftIn(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Share) ([]restore.Notice, error) {
+func workLeftIn(ctx context.Context, pool *pools.Pool, s standIn, live btrfs.Share) ([]finding.Notice, error) {
 	if live.UUID.IsZero() {
 		if s.task.Remnant == "" {
 			return nil, nil
 		}
-		return []restore.Notice{{Kind: restore.RemnantLeft, Names: []string{s.share.Name}, Task: s.task.Name, Snapshot: s.task.Remnant}}, nil
+		return []finding.Notice{{Finding: finding.RemnantLeft{Name: s.share.Name, Task: s.task.Name, Snapshot: s.task.Remnant}}}, nil
 	}
-	notice := restore.Notice{Kind: restore.WorkLeft, Names: []string{cmp.Or(live.Path, live.Name)}}
+	left := finding.WorkLeft{Path: cmp.Or(live.Path, live.Name)}
 	if s.replica == nil {
-		return []restore.Notice{notice}, nil
+		return []finding.Notice{{Finding: left}}, nil
 	}
 	files, err := pool.PlanRevert(ctx, inplace.RevertRequest{Share: live, To: s.replica.Newest().UUID, Keep: live.Nested})
 	if errors.As(err, new(*inplace.NestedConflictError)) {
-		return []restore.Notice{notice}, nil
+		return []finding.Notice{{Finding: left}}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("compare %s with its replica: %w", live.Name, err)
 	}
-	notice.Count = int(files.Replaced + files.Removed)
-	if notice.Count == 0 {
+	left.Count = int(files.Replaced + files.Removed)
+	if left.Count == 0 {
 		return nil, nil
 	}
-	return []restore.Notice{notice}, nil
+	return []finding.Notice{{Finding: left}}, nil
 }

@@ -19,6 +19,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/caller"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/event"
@@ -49,11 +50,12 @@ func (t Terms) applyTo(g *state.Guest) error {
 		g.QuotaBytes = *t.QuotaBytes
 	}
 	if g.QuotaBytes < minQuota || g.QuotaBytes > maxQuota {
-		return problem.Usage("a guest needs a quota of at least %s, such as --quota 500G.", quantity.Size(uint64(minQuota)))
+		return problem.Usage("a guest needs a quota of at least %s, such as %s.", quantity.Size(uint64(minQuota)),
+			phrase.Option("--quota 500G", "500 GB"))
 	}
 	if seconds := t.MinKeepSeconds; seconds != nil {
 		if *seconds < 0 || *seconds > int64(maxMinKeep.Seconds()) {
-			return problem.Usage("--min-keep must be at most %s.", quantity.Duration(maxMinKeep))
+			return problem.Usage("%s must be at most %s.", phrase.Option("--min-keep", "the time to keep deleted files"), quantity.Duration(maxMinKeep))
 		}
 		g.MinKeep = time.Duration(*seconds) * time.Second
 	}
@@ -197,7 +199,8 @@ func (svc *Service) checkOthers(record state.Guest) error {
 		case nesting.Contains(other.Directory, record.Directory), nesting.Contains(record.Directory, other.Directory):
 			return problem.Errorf(problem.CodeBadDestination, "%s overlaps the directory of guest %s.", record.Directory, other.Name)
 		case other.Name == record.Name:
-			return problem.Errorf(problem.CodeNameTaken, "another guest is called %s. Choose a name with --name.", record.Name)
+			return problem.Errorf(problem.CodeNameTaken, "another guest is called %s. Choose %s.", record.Name,
+				phrase.Option("a name with --name", "another name"))
 		}
 	}
 	isNew := !slices.ContainsFunc(all, func(g guest) bool { return g.record.Directory == record.Directory })

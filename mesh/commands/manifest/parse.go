@@ -4,12 +4,12 @@ package manifest
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"btrmesh/certs"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/textfile"
 	"btrmesh/mesh/commands/policy"
@@ -28,7 +28,7 @@ type Manifest struct {
 	Exceptions []Exception
 	Appliances []Appliance
 	Options    []Options
-	Warnings   []string // about values that are likely mistakes
+	Warnings   []phrase.Text // about values that are likely mistakes
 }
 
 // Appliance is an [[appliance]] table: the owner's decisions about another member as a holder.
@@ -110,7 +110,7 @@ func Parse(text string) (Manifest, error) {
 				return m, At(f.line, err)
 			}
 			if doubt := input.Doubt(f.key, f.text()); doubt != "" {
-				m.Warnings = append(m.Warnings, fmt.Sprintf("line %d: %s", f.line, doubt))
+				m.Warnings = append(m.Warnings, phrase.Sprintf("line %d: %s", f.line, doubt))
 			}
 		}
 	}

@@ -2,12 +2,12 @@ package manifest
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -31,7 +31,7 @@ type field struct {
 // At adds a line number to an error, keeping its code and hints.
 func At(line int, err error) error {
 	e := *problem.AsError(err)
-	e.Msg = fmt.Sprintf("line %d: %s", line, e.Msg)
+	e.Msg = phrase.Sprintf("line %d: %s", line, e.Msg)
 	return &e
 }
 

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
@@ -66,7 +67,8 @@ func (svc *Service) ForgetPool(ctx context.Context, place state.PolicyTarget, dr
 	case len(users) > 0:
 	case isMounted && slices.ContainsFunc(withoutArchived(r.tasks), sendsFrom):
 		return GivenUp{}, problem.Errorf(problem.CodePoolInUse, "pool %s has your shares, and is mounted at %s.", view.Name, view.Path).
-			Fact("to leave out its shares while it stays, give the policies --exclude %s", shell.Quote(placement.Literal(view.Name)+":*"))
+			Fact("to leave out its shares while it stays, %s %s",
+				phrase.Option("give the policies --exclude", "let the policies exclude"), shell.Quote(placement.Literal(view.Name)+":*"))
 	case !isListed && !isConfigured && g.IsZero():
 		return GivenUp{}, fail.PoolNotFound("this appliance", place.Pool, svc.Pools.Names(ctx))
 	}
@@ -94,7 +96,7 @@ func (svc *Service) forgetRemotePool(ctx context.Context, r records, place state
 		return GivenUp{}, err
 	}
 	if len(users) == 0 && g.IsZero() {
-		return GivenUp{}, problem.Errorf(problem.CodePoolNotFound, "no task or policy sends copies to %s:%s.", holder, place.Pool).
+		return GivenUp{}, problem.Errorf(problem.CodePoolNotFound, "no task or policy sends copies to %s.", phrase.Place(holder, place.Pool)).
 			Hint(hint.TaskList)
 	}
 	returns := func(p Placed) bool { return p.Target == place }

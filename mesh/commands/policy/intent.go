@@ -173,7 +173,8 @@ func (svc *Service) goals(result placement.Result) []inventory.Goal {
 			goal.Wanted = 1
 		}
 		if g.IsShort() {
-			goal.Shortage, goal.Hint = svc.Explain(g)
+			shortage, fix := svc.Explain(g)
+			goal.Shortage, goal.Hint = shortage.String(), fix
 			goal.Wanted = max(g.Wanted, len(g.Tasks)+1) // copies elsewhere do not make up for a named target
 		}
 		if i, known := index[g.Share.UUID]; !known {

@@ -16,6 +16,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
@@ -57,7 +58,7 @@ type Deps struct {
 	Catalog   *catalog.Catalog
 	Keys      shares.Keys
 	// Explain words the shortage of a goal for the report that other members display.
-	Explain func(placement.Goal) (problem string, fix hint.Hint)
+	Explain func(placement.Goal) (problem phrase.Text, fix hint.Hint)
 }
 
 // Service manages policies and drains. It is safe for concurrent use.

@@ -51,7 +51,7 @@ func (e *DisabledError) Error() string { return "policy " + e.Policy + " is disa
 // A request with a setting changes the copies that it names, and adds others only as described at missingCopies.
 func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req Request, dry bool) (Protected, error) {
 	if req.All && len(shares) > 0 {
-		return Protected{}, problem.Usage("--all cannot be used with the names of shares.")
+		return Protected{}, problem.BadFlags("--all cannot be used with the names of shares.")
 	}
 	selects := len(shares) > 0 || len(req.Shares) > 0 || req.Exclude != nil || req.Name != ""
 	if req.JoinRotation && (selects || len(req.Targets) == 0) {

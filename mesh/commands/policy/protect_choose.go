@@ -68,7 +68,7 @@ func (w wish) choose() (Request, error) {
 			return w.extendNamed(w.policies[i])
 		}
 		if _, addsCopies := w.missingCopies(); w.isForAll() && w.hasSetting() && !addsCopies && !w.protectsNothing() {
-			return Request{}, problem.Usage("there is no policy %.63q. To add it, name its shares or give --all.", w.Name).Hint(hint.PolicyList)
+			return Request{}, problem.BadFlags("there is no policy %.63q. To add it, name its shares or give --all.", w.Name).Hint(hint.PolicyList)
 		}
 		return w.continuing(w.create(w.Name)), nil
 	}

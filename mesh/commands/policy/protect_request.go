@@ -43,7 +43,7 @@ func (w wish) extendNamed(p state.Policy) (Request, error) {
 		return Request{}, problem.Usage("policy %s has other targets, and protect does not replace them.", p.Name).
 			Hint(hint.PolicyEdit.Help())
 	case !w.canJoin(p):
-		return Request{}, problem.Usage("policy %s cannot include these shares; without --policy, they get their own.", p.Name)
+		return Request{}, problem.BadFlags("policy %s cannot include these shares; without --policy, they get their own.", p.Name)
 	}
 	req, err := w.extend(p)
 	if w.hasSetting() {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/input"
@@ -60,11 +61,12 @@ func newPolicy(req Request) (state.Policy, error) {
 	case state.CheckTask(req.Name) != nil || strings.HasPrefix(req.Name, "."):
 		return state.Policy{}, fail.BadName("a policy", req.Name, nil, hint.PolicyAdd.Help())
 	case !req.All && len(req.Shares) == 0:
-		return state.Policy{}, problem.Usage("select the shares with --all or --share.")
+		return state.Policy{}, problem.Usage("select the shares%s.", phrase.ForTerminal(" with --all or --share"))
 	case req.Copies == 0 && len(req.Targets) == 0:
-		return state.Policy{}, problem.Usage("give the number of --copies, or the targets with --to.")
+		return state.Policy{}, problem.Usage("give the number of %s.",
+			phrase.Option("--copies, or the targets with --to", "copies, or the places"))
 	case req.Set.EverySeconds == nil && req.Set.Schedule == nil:
-		return state.Policy{}, problem.Usage("give a schedule with --every, --at or --schedule.")
+		return state.Policy{}, problem.Usage("give a schedule%s.", phrase.ForTerminal(" with --every, --at or --schedule"))
 	}
 	return edited(state.Policy{Name: req.Name, ReplaceAfter: defaultReplaceAfter, Settings: setting.Defaults(false)}, req)
 }
@@ -112,13 +114,13 @@ func checkRequest(req Request) error {
 	after := req.ReplaceAfterSeconds
 	switch {
 	case req.All && len(req.Shares) > 0:
-		return problem.Usage("--all and --share cannot be used together.")
+		return problem.BadFlags("--all and --share cannot be used together.")
 	case req.Copies != 0 && len(req.Targets) > 0:
-		return problem.Usage("--copies and --to cannot be used together.")
+		return problem.BadFlags("--copies and --to cannot be used together.")
 	case req.Copies < 0 || req.Copies > maxCopies || len(req.Targets) > maxCopies:
 		return problem.Usage("a policy keeps 1 to %d copies.", maxCopies)
 	case after != nil && *after != 0 && (*after < task.MinEverySeconds || *after > setting.MaxEverySeconds):
-		return problem.Usage("--replace-after must be between 1m and 366d, or off.")
+		return problem.Usage("%s must be between 1m and 366d, or off.", phrase.Option("--replace-after", "the time until a place is replaced"))
 	}
 	for _, pattern := range patterns {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" || path.IsAbs(pattern) || len(pattern) > maxPatternBytes {
@@ -133,7 +135,8 @@ func checkTargets(p state.Policy) error {
 	example := hint.Protect.With("--to", "APPLIANCE:usb1").With("--to", "APPLIANCE:usb2").With("--away", "14d").Intro("for example")
 	rotates := p.Settings.MayBeAway()
 	if rotates && !namesPools(p) {
-		return problem.Usage("--away needs each disk to be named with --to APPLIANCE:POOL.").Hint(example)
+		return problem.Usage("%s needs each disk to be named%s.",
+			phrase.Option("--away", "a disk that may be away"), phrase.ForTerminal(" with --to APPLIANCE:POOL")).Hint(example)
 	}
 	if len(p.Targets) == 0 {
 		return setting.CheckPlace(p.Settings, "")

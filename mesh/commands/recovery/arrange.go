@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 )
@@ -49,17 +50,20 @@ func (p *recoveryPlan) arrange(tasks []state.Task) error {
 	}
 	p.shares = slices.Concat(fitting, oversized)
 	if len(oversized) > 0 {
-		p.note(restore.Notice{Kind: restore.NoRoom, Names: outlineOf(oversized).RootNames()})
+		p.note(finding.Of(finding.NoRoom{Shares: outlineOf(oversized).RootNames()}))
 	}
 	if len(p.postponed) > 0 {
-		p.note(restore.Notice{Kind: restore.Postponed, Names: outlineOf(p.postponed).RootNames()})
+		p.note(finding.Of(finding.Postponed{Shares: outlineOf(p.postponed).RootNames()}))
 	}
 	return nil
 }
 
 // lacksRoomFor reports whether arrange has found no room for s.
 func (p *recoveryPlan) lacksRoomFor(s *lostShare) bool {
-	return slices.ContainsFunc(p.notices, func(n restore.Notice) bool { return n.Kind == restore.NoRoom && slices.Contains(n.Names, s.name) })
+	return slices.ContainsFunc(p.notices, func(n finding.Notice) bool {
+		room, _ := n.Finding.(finding.NoRoom)
+		return slices.Contains(room.Shares, s.name)
+	})
 }
 
 // isNamed reports whether the owner has named s or the share around it.
@@ -85,7 +89,7 @@ func (p *recoveryPlan) checkName(name string, tasks []state.Task) error {
 		}
 	}
 	isLost := slices.ContainsFunc(p.shares, func(s *lostShare) bool { return s.name == name })
-	isLeftOut := slices.ContainsFunc(p.notices, func(n restore.Notice) bool { return n.Share == name })
+	isLeftOut := slices.ContainsFunc(p.notices, func(n finding.Notice) bool { return n.Share == name })
 	if isLost || isLeftOut || slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Share == name }) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/state"
 )
 
@@ -43,7 +44,14 @@ func TestPlan_Arrange(t *testing.T) {
 			words = append(words, s.name)
 		}
 		for _, n := range p.notices {
-			words = append(words, fmt.Sprint(n.Names))
+			switch f := n.Finding.(type) {
+			case finding.NoRoom:
+				words = append(words, fmt.Sprint(f.Shares))
+			case finding.Postponed:
+				words = append(words, fmt.Sprint(f.Shares))
+			default:
+				t.Errorf("unexpected notice %+v", n)
+			}
 		}
 		if err != nil {
 			words = []string{problem.AsError(err).Code}

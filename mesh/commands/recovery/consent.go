@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
@@ -65,20 +66,24 @@ func vouchesFor(s *restore.Shelf, target certs.ID) bool {
 }
 
 // untrustedHolders returns a notice for each holder whose tasks will wait for the owner's trust.
-func untrustedHolders(shares []*lostShare) []restore.Notice {
-	var notices []restore.Notice
+func untrustedHolders(shares []*lostShare) []finding.Notice {
+	var holders []finding.HolderUntrusted
 	for _, s := range shares {
 		for _, t := range s.tasks {
 			if s.problem != nil || !t.Recovering || !t.Unconfirmed {
 				continue
 			}
-			i := slices.IndexFunc(notices, func(n restore.Notice) bool { return n.Appliance == t.targetName })
+			i := slices.IndexFunc(holders, func(h finding.HolderUntrusted) bool { return h.Appliance == t.targetName })
 			if i < 0 {
-				i = len(notices)
-				notices = append(notices, restore.Notice{Kind: restore.HolderUntrusted, Appliance: t.targetName})
+				i = len(holders)
+				holders = append(holders, finding.HolderUntrusted{Appliance: t.targetName})
 			}
-			notices[i].Names = append(notices[i].Names, s.name)
+			holders[i].Shares = append(holders[i].Shares, s.name)
 		}
+	}
+	var notices []finding.Notice
+	for _, h := range holders {
+		notices = append(notices, finding.Of(h))
 	}
 	return notices
 }

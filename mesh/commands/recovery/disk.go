@@ -14,7 +14,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
@@ -237,7 +237,7 @@ func (svc *Service) noteUnclaimedDisks(ctx context.Context, p *recoveryPlan) err
 	}
 	for _, r := range all.Items {
 		if isStranger := r.From == r.ID.Source.Short(); isStranger && r.Promoted == nil {
-			p.note(restore.Notice{Kind: restore.DiskOfStranger, Pool: r.Pool.Name, Lost: r.SourceName, Names: []string{r.Pool.Path}})
+			p.note(finding.Of(finding.DiskOfStranger{Pool: r.Pool.Name, Lost: r.SourceName, Path: r.Pool.Path}))
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/shares"
 )
 
@@ -37,6 +38,8 @@ func (svc *Service) staysFolder(ctx context.Context, p *recoveryPlan, s *lostSha
 }
 
 // folderNotice says that s stays a folder. task restores the last copy of the subvolume, and is empty if there is none.
-func (s *lostShare) folderNotice(task string) restore.Notice {
-	return restore.Notice{Kind: restore.StaysFolder, Share: s.name, Pool: s.pool.Name, Last: restore.LastCopy{Share: s.name, Task: task}}
+func (s *lostShare) folderNotice(task string) finding.Notice {
+	return finding.Notice{Share: s.name, Finding: finding.StaysFolder{
+		Pool: s.pool.Name, Last: finding.LastCopy{Share: s.name, Task: task},
+	}}
 }

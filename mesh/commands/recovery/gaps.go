@@ -9,7 +9,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/vaultpool"
@@ -24,7 +24,7 @@ func (svc *Service) noteGaps(ctx context.Context, p *recoveryPlan, known []state
 		case gap.Appliance == svc.Name() && slices.ContainsFunc(adopted, func(v pools.View) bool { return v.Name == gap.Pool }):
 		case svc.isSendersOwnPlace(gap, p.options.Sender):
 		case svc.isAwayAndContinued(gap, known) && !p.dependsOn(gap):
-			p.note(restore.Notice{Kind: restore.DiskAway, Appliance: gap.Appliance, Pool: gap.Pool})
+			p.note(finding.Of(finding.DiskAway{Appliance: gap.Appliance, Pool: gap.Pool}))
 		default:
 			p.gaps = append(p.gaps, gap)
 		}
@@ -38,13 +38,13 @@ func (svc *Service) noteGaps(ctx context.Context, p *recoveryPlan, known []state
 
 func (p *recoveryPlan) noteCaveats(c vaultpool.Caveats) {
 	if c.Foreign > 0 {
-		p.note(restore.Notice{Kind: restore.ForeignSnapshots, Pool: c.Vault, Count: c.Foreign})
+		p.note(finding.Of(finding.ForeignSnapshots{Vault: c.Vault, Count: c.Foreign}))
 	}
 	if len(c.Edited) > 0 {
-		p.note(restore.Notice{Kind: restore.Edited, Pool: c.Vault, Names: c.Edited})
+		p.note(finding.Of(finding.EditedInVault{Vault: c.Vault, Shares: c.Edited}))
 	}
 	if len(c.Absent) > 0 {
-		p.note(restore.Notice{Kind: restore.AbsentFromVault, Pool: c.Vault, Names: c.Absent})
+		p.note(finding.Of(finding.AbsentFromVault{Vault: c.Vault, Shares: c.Absent}))
 	}
 }
 
@@ -81,8 +81,9 @@ func (svc *Service) isAwayNow(t state.Task) bool {
 
 // dependsOn reports whether a gap may hide a snapshot that a planned share lacks, or a newer one than it gets.
 func (p *recoveryPlan) dependsOn(gap model.Gap) bool {
-	hidesNewer := func(n restore.Notice) bool {
-		return n.Kind == restore.NewerMayExist && n.Appliance == gap.Appliance && n.Pool == gap.Pool
+	hidesNewer := func(n finding.Notice) bool {
+		hidden, ok := n.Finding.(finding.NewerMayExist)
+		return ok && hidden.Appliance == gap.Appliance && hidden.Pool == gap.Pool
 	}
 	return slices.ContainsFunc(p.shares, func(s *lostShare) bool {
 		return slices.ContainsFunc(s.notices, hidesNewer) || isNotFound(s.problem)

@@ -8,7 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -29,7 +29,7 @@ func (svc *Service) planGrants(ctx context.Context, p *recoveryPlan) error {
 	for _, name := range svc.poolsWantedBy(sender) {
 		v, exists := svc.Pools.Named(name)
 		if _, isReplaced := svc.replacementOf(ctx, v); !exists || (!v.Usable(true) && !isReplaced) {
-			p.note(restore.Notice{Kind: restore.NoPoolToReceive, Appliance: svc.Peers.NameOf(sender), Pool: name})
+			p.note(finding.Of(finding.NoPoolToReceive{Appliance: svc.Peers.NameOf(sender), Pool: name}))
 			continue
 		}
 		isGranted, err := state.Read(svc.Store, func(tx *state.Tx) (bool, error) {

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
@@ -63,9 +64,9 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare) e
 		s.vacant = false
 	}
 	if fallback != "" {
-		return problem.Usage("pool %s holds its replica; choose another pool with --pool", fallback)
+		return problem.Usage("pool %s holds its replica; choose another pool%s", fallback, phrase.ForTerminal(" with --pool"))
 	}
-	return problem.Usage("choose a pool for it with --pool")
+	return problem.Usage("choose a pool for it%s", phrase.ForTerminal(" with --pool"))
 }
 
 // returnedCopy returns the local replica through which a failback has brought s here.

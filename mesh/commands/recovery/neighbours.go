@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/replication/vaultpool"
 )
 
@@ -21,12 +23,12 @@ func (svc *Service) noteNeighbours(ctx context.Context, p *recoveryPlan, vault s
 	}
 	neighbours, err := svc.VaultJobs.Neighbours(ctx, at)
 	if err != nil {
-		p.note(restore.Notice{Kind: restore.NeighboursUnread, Pool: vault, Problem: err.Error()})
+		p.note(finding.Of(finding.NeighboursUnread{Vault: vault, Problem: phrase.Cause(err)}))
 	}
 	newest := p.lastTakenIn(inherited)
 	for _, other := range neighbours {
 		if other.IsForeign() && !other.Exterior.IsRestics && other.Exterior.WrittenAt.After(newest) {
-			p.note(restore.Notice{Kind: restore.NewerVault, Pool: vault, Names: []string{other.Dir}})
+			p.note(finding.Of(finding.NewerVault{Vault: vault, Path: other.Dir}))
 		}
 	}
 }

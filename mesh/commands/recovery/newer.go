@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -64,11 +65,14 @@ func (svc *Service) noteNewerWork(p *recoveryPlan, s *lostShare) {
 		live.Forks = p.finder.Reported().Position(newest).Forks
 	}
 	for _, newer := range s.workLackedBy(p.finder, live, isFinished) {
-		noted := seq.Filter(p.notices, func(n restore.Notice) bool { return n.Kind == restore.WorkElsewhere && n.Snapshot == newer.Name })
-		if !sharetree.InPool(noted, func(n restore.Notice) string { return n.Share }).At(s.name).IsCovered() {
-			p.note(restore.Notice{
-				Kind: restore.WorkElsewhere, Share: s.name, Task: newer.Task, Snapshot: newer.Name, Appliance: svc.Restores.PlaceOf(newer.In),
-			})
+		noted := seq.Filter(p.notices, func(n finding.Notice) bool {
+			work, ok := n.Finding.(finding.WorkElsewhere)
+			return ok && work.Snapshot == newer.Name
+		})
+		if !sharetree.InPool(noted, func(n finding.Notice) string { return n.Share }).At(s.name).IsCovered() {
+			p.note(finding.Notice{Share: s.name, Finding: finding.WorkElsewhere{
+				Task: newer.Task, Snapshot: newer.Name, Place: svc.Restores.PlaceOf(newer.In),
+			}})
 		}
 	}
 }
@@ -79,8 +83,11 @@ func (svc *Service) noteIgnoredFiles(p *recoveryPlan, pool *pools.Pool, s *lostS
 	if err != nil {
 		return fmt.Errorf("read the origin of %s: %w", s.name, err)
 	}
-	noted := seq.Filter(p.notices, func(n restore.Notice) bool { return n.Kind == restore.IgnoredFilesElsewhere && n.Pool == pool.Name })
-	if len(restoration.Forks) == 0 || sharetree.InPool(noted, func(n restore.Notice) string { return n.Share }).At(s.name).IsCovered() {
+	noted := seq.Filter(p.notices, func(n finding.Notice) bool {
+		files, ok := n.Finding.(finding.IgnoredFilesElsewhere)
+		return ok && files.Pool == pool.Name
+	})
+	if len(restoration.Forks) == 0 || sharetree.InPool(noted, func(n finding.Notice) string { return n.Share }).At(s.name).IsCovered() {
 		return nil
 	}
 	lostFilesOf := restoration.Forks.LostIgnoredFilesOf
@@ -89,7 +96,7 @@ func (svc *Service) noteIgnoredFiles(p *recoveryPlan, pool *pools.Pool, s *lostS
 		awaitsRun := c.Ignored.IsZero() && lostFilesOf(c.Share)
 		awaitsOwner := slices.ContainsFunc(c.EarlierShares, lostFilesOf) && slices.ContainsFunc(c.Alarms, isAbandoned)
 		if awaitsRun || awaitsOwner {
-			p.note(restore.Notice{Kind: restore.IgnoredFilesElsewhere, Share: s.name, Pool: pool.Name, Appliance: svc.Restores.PlaceOf(c)})
+			p.note(finding.Notice{Share: s.name, Finding: finding.IgnoredFilesElsewhere{Pool: pool.Name, Place: svc.Restores.PlaceOf(c)}})
 			break
 		}
 	}

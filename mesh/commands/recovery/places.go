@@ -9,6 +9,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -20,18 +21,18 @@ import (
 func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 	best := s.shelves[0]
 	if s.outer == nil && s.present.IsZero() && p.hasLostHeir(s) {
-		s.notices = append(s.notices, restore.Notice{Kind: restore.HadMoved, Share: s.name})
+		s.notices = append(s.notices, finding.Notice{Share: s.name, Finding: finding.HadMoved{}})
 	}
 	for _, t := range s.tasks {
 		if t.Recovering && !t.enable {
-			s.notices = append(s.notices, restore.Notice{Kind: restore.StaysDisabled, Task: t.Name})
+			s.notices = append(s.notices, finding.Of(finding.StaysDisabled{Task: t.Name}))
 		}
 	}
 	switch {
 	case len(s.tasks) == 0:
-		s.notices = append(s.notices, restore.Notice{Kind: restore.NoTask, Share: s.name})
+		s.notices = append(s.notices, finding.Notice{Share: s.name, Finding: finding.NoTask{}})
 	case best.Guessed:
-		s.notices = append(s.notices, restore.Notice{Kind: restore.SettingsGuessed, Share: s.name})
+		s.notices = append(s.notices, finding.Notice{Share: s.name, Finding: finding.SettingsGuessed{}})
 	}
 	for _, at := range s.shelves {
 		if at.Policy != nil {
@@ -42,22 +43,24 @@ func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 		if vault, isVault := model.VaultOf(t.TargetPool); isVault {
 			isVisited := slices.ContainsFunc(s.shelves, func(at *restore.Shelf) bool { return at.Copy.PoolName == t.TargetPool })
 			if !isVisited && !slices.ContainsFunc(svc.Pools.Places(), func(v pools.View) bool { return v.Name == t.TargetPool }) {
-				p.note(restore.Notice{Kind: restore.OtherVault, Pool: vault})
+				p.note(finding.Of(finding.OtherVault{Vault: vault}))
 			}
 			continue
 		}
 		isListed := slices.ContainsFunc(s.shelves, func(at *restore.Shelf) bool { return at.Copy.ID.Holder == t.Target })
 		if svc.Members.Has(t.Target) && !isListed && t.Target != svc.Me {
-			p.note(restore.Notice{
-				Kind: restore.OtherHolder, Appliance: svc.Peers.NameOf(t.Target), Lost: t.Share.Appliance.Short(), Successor: svc.Name(),
-			})
+			p.note(finding.Of(finding.OtherHolder{
+				Appliance: svc.Peers.NameOf(t.Target), Lost: t.Share.Appliance.Short(), Successor: svc.Name(),
+			}))
 		}
 	}
 	for _, c := range svc.Inventory.Current().CopiesOf(best.Copy.Share) {
 		isListed := slices.ContainsFunc(s.shelves, func(at *restore.Shelf) bool { return at.Copy.ID.Holder == c.ID.Holder })
 		lost := cmp.Or(best.Origin, best.Sender)
 		if !isListed && !lost.IsZero() && lost != svc.Me {
-			p.note(restore.Notice{Kind: restore.OtherHolder, Appliance: svc.Peers.NameOf(c.ID.Holder), Lost: lost.Short(), Successor: svc.Name()})
+			p.note(finding.Of(finding.OtherHolder{
+				Appliance: svc.Peers.NameOf(c.ID.Holder), Lost: lost.Short(), Successor: svc.Name(),
+			}))
 		}
 	}
 }
@@ -125,10 +128,10 @@ func (svc *Service) visit(ctx context.Context, p *recoveryPlan) (err error) {
 		visit = svc.Holders.VisitDisk(d.Pool, d.replicas)
 		p.blocked = d.blockedShares()
 		for _, s := range p.blocked {
-			p.note(restore.Notice{Kind: restore.LeftOutNameCopied, Share: s.name})
+			p.note(finding.Notice{Share: s.name, Finding: finding.LeftOutNameCopied{}})
 		}
 		if !d.canBeTakenOver() {
-			p.note(restore.Notice{Kind: restore.DiskOnlyRead, Pool: d.Name, Names: []string{d.Path}})
+			p.note(finding.Of(finding.DiskOnlyRead{Pool: d.Name, Path: d.Path}))
 		}
 	default:
 		return nil

@@ -16,6 +16,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/facts/shares"
@@ -54,7 +55,7 @@ type Rebuild struct {
 	Adopts   []pools.Place  // the disks that become pools first
 	Grants   []state.Grant  // for Options.Sender
 	Plan     restore.Plan
-	Notices  []restore.Notice
+	Notices  []finding.Notice
 	Blocked  bool // there are Shares, and none can be restored
 }
 
@@ -80,7 +81,7 @@ type recoveryPlan struct {
 	vacated   []btrfs.UUID                   // the pools whose shares are left out, because a failback brings them back
 	blocked   []blockedShare                 // on the disk that the options name
 	grants    []state.Grant                  // without their Pool, which an adoption may change
-	notices   []restore.Notice
+	notices   []finding.Notice
 	gaps      []model.Gap
 	elsewhere loss.Survey
 	policies  []state.Policy // the stored ones
@@ -101,7 +102,7 @@ type lostShare struct {
 	vacant  bool       // an empty share has its name, and receives it in place
 	chosen  model.Snapshot
 	planned restore.Planned // unless the share is here or has an outer
-	notices []restore.Notice
+	notices []finding.Notice
 	outer   *lostShare // restores this one as a part, or nil
 	tasks   []recoveredTask
 	newer   []NewerSnapshot
@@ -249,7 +250,7 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 	for _, s := range p.groupByShare() {
 		known = svc.planTasks(s, known)
 		for _, at := range s.surplus {
-			p.note(restore.Notice{Kind: restore.SecondReplica, Share: s.name, Last: svc.lastCopyIn(at, s)})
+			p.note(finding.Notice{Share: s.name, Finding: finding.SecondReplica{Last: svc.lastCopyIn(at, s)}})
 		}
 		isUsurped := slices.ContainsFunc(s.tasks, recoveredTask.isUsurped) && svc.locate(ctx, p, s) == nil && s.vacant
 		if !isUsurped && !svc.needsRecovery(p, s, known) {
@@ -258,7 +259,7 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 		}
 		s.problem = svc.locate(ctx, p, s)
 		if len(s.tasks) == 0 && errors.Is(s.problem, errNameTaken) { // no task tells whether that is the recovered share
-			p.note(restore.Notice{Kind: restore.LeftOutNameTaken, Share: s.name})
+			p.note(finding.Notice{Share: s.name, Finding: finding.LeftOutNameTaken{}})
 			continue
 		}
 		if s.problem == nil && len(s.tasks) > 0 {
@@ -278,8 +279,8 @@ func (svc *Service) planInherited(ctx context.Context, p *recoveryPlan, known []
 	return known, nil
 }
 
-func (p *recoveryPlan) note(n restore.Notice) {
-	if !slices.ContainsFunc(p.notices, func(other restore.Notice) bool { return reflect.DeepEqual(other, n) }) {
+func (p *recoveryPlan) note(n finding.Notice) {
+	if !slices.ContainsFunc(p.notices, func(other finding.Notice) bool { return reflect.DeepEqual(other, n) }) {
 		p.notices = append(p.notices, n)
 	}
 }
@@ -315,8 +316,8 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 		return err
 	}
 	for _, notice := range s.ownNotices(s.planned) {
-		if notice.Kind == restore.AfterMassChange {
-			notice.Kind = restore.PlannedAfterMassChange
+		if change, ok := notice.Finding.(finding.AfterMassChange); ok {
+			notice.Finding = finding.PlannedAfterMassChange(change)
 		}
 		s.notices = append(s.notices, notice)
 	}
@@ -324,8 +325,8 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 }
 
 // ownNotices returns the notices of the order of s. The recovery decides separately about each part that is no longer copied.
-func (s *lostShare) ownNotices(p restore.Planned) []restore.Notice {
-	notices := seq.Filter(p.Notices, func(n restore.Notice) bool { return n.Kind != restore.NoLongerCopied })
+func (s *lostShare) ownNotices(p restore.Planned) []finding.Notice {
+	notices := seq.Filter(p.Notices, func(n finding.Notice) bool { return !finding.Is[finding.NoLongerCopied](n) })
 	for i := range notices {
 		notices[i].Share = s.name
 	}

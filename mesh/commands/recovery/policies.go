@@ -3,10 +3,16 @@ package recovery
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/hint"
 	"btrmesh/mesh/commands/policy"
-	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
+	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/core/setting"
+	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
 )
 
@@ -33,7 +39,10 @@ func (svc *Service) dropTakenNames(p *recoveryPlan) {
 
 // omitsPolicy reports whether noteNameTaken has reported a lost policy.
 func (p *recoveryPlan) omitsPolicy(name string) bool {
-	return slices.ContainsFunc(p.notices, func(n restore.Notice) bool { return n.Kind == restore.PolicyKept && n.Policy.Name == name })
+	return slices.ContainsFunc(p.notices, func(n finding.Notice) bool {
+		kept, ok := n.Finding.(finding.PolicyKept)
+		return ok && kept.Name == name
+	})
 }
 
 // noteNameTaken reports a lost policy, once, if one with other rules has its name.
@@ -42,10 +51,11 @@ func (svc *Service) noteNameTaken(p *recoveryPlan, lost state.Policy) {
 	if !isTaken || p.omitsPolicy(lost.Name) || policy.SameRules(own, lost) || svc.isSameRotation(own, lost) {
 		return
 	}
-	omitted := &restore.OmittedPolicy{Policy: lost, FreeName: lost.Name}
-	for n := 2; slices.ContainsFunc(p.policies, func(other state.Policy) bool { return other.Name == omitted.FreeName }); n++ {
-		omitted.FreeName = fmt.Sprintf("%s-%d", lost.Name, n)
+	freeName := lost.Name
+	for n := 2; slices.ContainsFunc(p.policies, func(other state.Policy) bool { return other.Name == freeName }); n++ {
+		freeName = fmt.Sprintf("%s-%d", lost.Name, n)
 	}
+	var places []string
 	for _, to := range lost.Targets {
 		name := svc.Peers.NameOf(to.Appliance)
 		if vault, isVault := model.VaultOf(to.Pool); isVault {
@@ -53,9 +63,39 @@ func (svc *Service) noteNameTaken(p *recoveryPlan, lost state.Policy) {
 		} else if to.Pool != "" {
 			name += ":" + to.Pool
 		}
-		omitted.To = append(omitted.To, name)
+		places = append(places, name)
 	}
-	p.note(restore.Notice{Kind: restore.PolicyKept, Policy: omitted})
+	p.note(finding.Of(finding.PolicyKept{Name: lost.Name, Add: addPolicyHint(freeName, lost, places)}))
+}
+
+// addPolicyHint returns the command that adds p under another name. places are its targets, as a command takes them.
+func addPolicyHint(name string, p state.Policy, places []string) hint.Hint {
+	command := hint.PolicyAdd.For(name).SwitchIf("--all", len(p.Shares) == 0)
+	add := func(flag string, values ...string) {
+		for _, value := range values {
+			command = command.WithFlags(hint.NewFlag("--"+flag, value))
+		}
+	}
+
+	add("share", p.Shares...)
+	for _, entry := range p.Exclude { // a recovery does not bring those shares back, and only a glob may match nothing
+		add("exclude", placement.AsGlob(entry))
+	}
+	add("to", places...)
+	if len(places) == 0 {
+		replaceAfter := "off"
+		if p.ReplaceAfter > 0 {
+			replaceAfter = input.SecondsText(int64(p.ReplaceAfter / time.Second))
+		}
+		add("copies", strconv.FormatInt(p.Copies, 10))
+		add("replace-after", replaceAfter)
+	}
+	for _, in := range setting.Inputs() {
+		if text := in.Text(p.Settings); text != "" && text != in.Text(setting.Defaults(false)) {
+			command = command.WithFlags(in.Flags(p.Settings)...)
+		}
+	}
+	return command
 }
 
 // policiesFor returns the policies to store for the shares that have no problem. A stored policy can only gain disks.

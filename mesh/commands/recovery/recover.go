@@ -10,10 +10,12 @@ import (
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/advice"
@@ -88,7 +90,7 @@ type recovering struct {
 	progress restore.Progress
 
 	live    []string // see Outcome.Shares
-	notices []restore.Notice
+	notices []finding.Notice
 	skipped browse.Skipped
 }
 
@@ -136,7 +138,9 @@ func (r *recovering) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	omitted := seq.Filter(r.plan.notices, func(n restore.Notice) bool { return n.Kind == restore.PolicyKept || n.Kind == restore.NewerVault })
+	omitted := seq.Filter(r.plan.notices, func(n finding.Notice) bool {
+		return finding.Is[finding.PolicyKept](n) || finding.Is[finding.NewerVault](n)
+	})
 	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered), unwritable)
 	return r.shortfall(ctx, failed)
 }
@@ -248,6 +252,6 @@ func countShares(n int) string {
 // withHintsAsFacts makes Reason include the hints of a problem.
 func withHintsAsFacts(trouble error) error {
 	e := *problem.AsError(trouble)
-	e.Facts = slices.Concat(e.Facts, e.Hints.Strings())
+	e.Facts = slices.Concat(e.Facts, phrase.Each(e.Hints.Strings()))
 	return &e
 }

@@ -13,11 +13,13 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -29,15 +31,15 @@ import (
 // Rehearsal is the result of TestRecovery.
 type Rehearsal struct {
 	Places  []TestedPlace
-	Notices []restore.Notice
+	Notices []finding.Notice
 }
 
 // TestedPlace is the result of recovering from one place alone.
 type TestedPlace struct {
 	Place    string // APPLIANCE:POOL
 	Plan     restore.Plan
-	Notices  []restore.Notice
-	Failures []string // none if it has passed
+	Notices  []finding.Notice
+	Failures []phrase.Text // none if it has passed
 }
 
 // place is a pool or vault of an appliance.
@@ -88,7 +90,7 @@ func (r *rehearsing) run(ctx context.Context) error {
 	for _, at := range selected {
 		senders := seq.Filter(r.senders, func(t state.Task) bool { return t.Target == at.holder && t.TargetPool == at.pool })
 		if slices.ContainsFunc(senders, r.Inventory.IsAway) && len(selected) > 1 {
-			r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.DiskAway, Appliance: r.Peers.NameOf(at.holder), Pool: at.pool})
+			r.result.Notices = append(r.result.Notices, finding.Of(finding.DiskAway{Appliance: r.Peers.NameOf(at.holder), Pool: at.pool}))
 			continue
 		}
 		tested := r.testPlace(ctx, at, senders)
@@ -207,11 +209,11 @@ func (r *rehearsing) testPlace(ctx context.Context, at place, senders []state.Ta
 	test.Plan.Add(restore.Plan{Gaps: gaps})
 	test.hasFaultyCopy = test.hasFaultyCopy && len(gaps) == 0
 	for _, gap := range gaps {
-		test.Failures = append(test.Failures, gap.Describe("it"))
+		test.Failures = append(test.Failures, phrase.Of(gap.Describe("it")))
 	}
 	for _, t := range senders {
 		if len(gaps) == 0 && !slices.ContainsFunc(there, func(s *restore.Shelf) bool { return s.IsWrittenBy(t) }) {
-			test.Failures = append(test.Failures, t.Share+": it has no copy there")
+			test.Failures = append(test.Failures, phrase.Sprintf("%s: it has no copy there", t.Share))
 		}
 	}
 	return test
@@ -242,7 +244,7 @@ func (r *rehearsing) testShares(ctx context.Context, test *placeTest, shelves []
 			test.Notices = append(test.Notices, notice)
 		}
 		if err != nil {
-			test.Failures = append(test.Failures, s.ShareName()+": "+restore.Reason(err))
+			test.Failures = append(test.Failures, phrase.Sprintf("%s: %s", s.ShareName(), restore.Reason(err)))
 			test.hasFaultyCopy = test.hasFaultyCopy || !slices.Contains(restore.Obstacles, problem.AsError(err).Code)
 		}
 	}
@@ -291,7 +293,7 @@ func (r *rehearsing) scratchPool(s *restore.Shelf) (pools.View, error) {
 	if len(candidates) == 1 && given == "" {
 		return candidates[0], nil
 	}
-	return pools.View{}, problem.Usage("choose a writable pool other than that of the copy with --pool")
+	return pools.View{}, problem.Usage("choose a writable pool other than that of the copy%s", phrase.ForTerminal(" with --pool"))
 }
 
 // record stores the result for status. Only a test of all shares counts as a pass.

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/tasks"
@@ -118,7 +119,7 @@ func (svc *Service) deleteIfEmpty(ctx context.Context, r inventory.Replica, dry 
 		return err
 	}
 	if !isEmpty {
-		return problem.Usage("%s already has its own replica called %s in pool %s.", r.From, r.Share, r.Pool.Name).
+		return problem.Usage("%s already has its own replica called %s in %s.", r.From, r.Share, phrase.Pool(r.Pool.Name)).
 			Fact("move the files of that share elsewhere, disable its task and delete the replica; then repeat the command").
 			Hint(hint.TaskDisable.For(r.Newest().Task).On(r.From))
 	}

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
@@ -164,6 +165,6 @@ func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *los
 		return nil
 	}
 	t.FullRequested = true
-	r.notices = append(r.notices, restore.Notice{Kind: restore.NoCommonSnapshot, Task: t.Name})
+	r.notices = append(r.notices, finding.Of(finding.NoCommonSnapshot{Task: t.Name}))
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
@@ -39,10 +40,9 @@ func (svc *Service) askAll(ctx context.Context, p *recoveryPlan) {
 		// A relay of the replaced appliance forwarded a share that is still another member's.
 		isForeign := s.IsRelayed() && s.Owner != svc.Me && svc.Members.Has(s.Owner)
 		if isForeign && s.Copy.Inherited {
-			p.note(restore.Notice{
-				Kind: restore.RelayOfMember, Share: s.ShareName(), Appliance: svc.Peers.NameOf(s.Copy.ID.Holder), Lost: svc.Peers.NameOf(s.Owner),
-				Successor: svc.Name(),
-			})
+			p.note(finding.Notice{Share: s.ShareName(), Finding: finding.RelayOfMember{
+				Appliance: svc.Peers.NameOf(s.Copy.ID.Holder), Lost: svc.Peers.NameOf(s.Owner), Successor: svc.Name(),
+			}})
 		}
 		return isForeign || (s.Task.Kind != lifecycle.Replicate && !s.IsRelayed())
 	})
@@ -155,7 +155,7 @@ func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.T
 	case len(promoted) == 0 && !isWanted && !p.hasLostHeir(s):
 		last := svc.lastCopyIn(direct[0], s)
 		last.HasNamesake = slices.ContainsFunc(p.namesakesOf(s), func(at *restore.Shelf) bool { return !at.IsGivenUp() })
-		p.note(restore.Notice{Kind: restore.NoLongerCopied, Share: s.name, Last: last})
+		p.note(finding.Notice{Share: s.name, Finding: finding.NoLongerCopied{Last: last}})
 		return false
 	}
 	return true
@@ -171,6 +171,6 @@ func (p *recoveryPlan) namesakesOf(s *lostShare) []*restore.Shelf {
 	return seq.Filter(p.finder.Shelves, func(at *restore.Shelf) bool { return at.ShareName() == s.name && !slices.Contains(s.shelves, at) })
 }
 
-func (svc *Service) lastCopyIn(at *restore.Shelf, s *lostShare) restore.LastCopy {
-	return restore.LastCopy{Share: s.name, Holder: svc.Peers.NameOf(at.Copy.ID.Holder), Replica: at.Copy.Address}
+func (svc *Service) lastCopyIn(at *restore.Shelf, s *lostShare) finding.LastCopy {
+	return finding.LastCopy{Share: s.name, Holder: svc.Peers.NameOf(at.Copy.ID.Holder), Replica: at.Copy.Address}
 }

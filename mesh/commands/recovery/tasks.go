@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/setting"
@@ -225,7 +226,7 @@ func restorePlaceSettings(tx *state.Tx, shares []*lostShare) error {
 }
 
 // RecoverTasks recovers only the tasks and policies of the shares that are here already, as after a failback.
-func (svc *Service) RecoverTasks(ctx context.Context, pr restore.Progress) ([]restore.Notice, error) {
+func (svc *Service) RecoverTasks(ctx context.Context, pr restore.Progress) ([]finding.Notice, error) {
 	p, err := svc.plan(ctx, Options{})
 	if err != nil {
 		return nil, err
@@ -239,7 +240,7 @@ func (svc *Service) RecoverTasks(ctx context.Context, pr restore.Progress) ([]re
 		}
 	}
 	r := &recovering{Service: svc, plan: p, progress: pr}
-	r.notices = seq.Filter(p.notices, func(n restore.Notice) bool { return n.Kind == restore.OtherVault })
+	r.notices = seq.Filter(p.notices, finding.Is[finding.OtherVault])
 	err = r.run(ctx)
 	return r.notices, err
 }

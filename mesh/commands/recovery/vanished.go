@@ -9,8 +9,8 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/inventory"
@@ -150,21 +150,22 @@ func (svc *Service) isWantedBack(p *recoveryPlan, s *lostShare, record state.Sha
 		wasSent:      slices.ContainsFunc(siblings, func(other state.Task) bool { return !other.LocalOnly && !other.Base.IsZero() }),
 		wasDeleted:   len(f.TakenOf(t.ShareUUID)) > 0,
 	}
-	returns, kind := gone.fate()
-	notice := restore.Notice{Kind: kind, Share: t.Share, Task: t.Name, Last: restore.LastCopy{Share: t.Share, Task: t.Name}}
-	if kind == restore.LeftOutUncopied {
-		notice.Snapshot = f.LastBeforePart(t)
-	}
-	switch {
-	case kind == 0:
-	case kind == restore.StaysFolder && (gone.hasCopy || gone.wasSent):
-		p.note(s.folderNotice(t.Name))
-	case kind == restore.StaysFolder:
-		p.note(s.folderNotice(""))
-	case returns:
-		s.notices = append(s.notices, notice)
-	default:
-		p.note(notice)
+	returns, told := gone.fate()
+	switch told.(type) {
+	case finding.NoLongerCopied:
+		p.note(finding.Notice{Share: t.Share, Finding: finding.NoLongerCopied{Last: finding.LastCopy{Share: t.Share, Task: t.Name}}})
+	case finding.LeftOutUncopied:
+		p.note(finding.Notice{Share: t.Share, Finding: finding.LeftOutUncopied{Task: t.Name, Snapshot: f.LastBeforePart(t)}})
+	case finding.LeftOutDeleted:
+		p.note(finding.Notice{Share: t.Share, Finding: told})
+	case finding.StaysFolder:
+		restoringTask := ""
+		if gone.hasCopy || gone.wasSent {
+			restoringTask = t.Name
+		}
+		p.note(s.folderNotice(restoringTask))
+	case finding.StaysDisabled:
+		s.notices = append(s.notices, finding.Notice{Share: t.Share, Finding: finding.StaysDisabled{Task: t.Name}})
 	}
 	return returns
 }
@@ -183,29 +184,29 @@ type vanished struct {
 	wasDeleted   bool // its local snapshots remain, so it was not lost with its disk
 }
 
-// fate reports whether a recovery restores the share. It also returns the kind of notice that the owner gets, or zero.
-func (v vanished) fate() (returns bool, notice restore.NoticeKind) {
+// fate reports whether a recovery restores the share. It also returns the finding that the owner gets, without its fields, or nil.
+func (v vanished) fate() (returns bool, notice finding.Finding) {
 	switch {
 	case v.hasLostHeir && v.role == shares.Copy: // the other roles lead to a failback
-		return false, restore.NoLongerCopied
+		return false, finding.NoLongerCopied{}
 	case shares.HasMoved(v.role):
-		return false, 0
+		return false, nil
 	case v.isNamed:
-		return true, 0
+		return true, nil
 	case v.isEnabled && v.isFolder:
-		return false, restore.StaysFolder
+		return false, finding.StaysFolder{}
 	case v.isEnabled && !v.hasCopy && !v.wasSent:
-		return false, restore.LeftOutUncopied
+		return false, finding.LeftOutUncopied{}
 	case v.isEnabled && v.wasDeleted:
-		return false, restore.LeftOutDeleted
+		return false, finding.LeftOutDeleted{}
 	case v.isEnabled:
-		return true, 0
+		return true, nil
 	case !v.hasCopy, v.role == shares.Deleted:
-		return false, 0
+		return false, nil
 	case v.wasDeleted, v.isDeselected, v.isBlocked, v.isFolder:
-		return false, restore.NoLongerCopied
+		return false, finding.NoLongerCopied{}
 	default:
-		return true, restore.StaysDisabled
+		return true, finding.StaysDisabled{}
 	}
 }
 
@@ -225,8 +226,8 @@ func (svc *Service) askStandIns(ctx context.Context, p *recoveryPlan) {
 }
 
 // leftOutPromoted returns the notice for a share whose copy c has become live on another appliance.
-func (svc *Service) leftOutPromoted(share string, c inventory.Copy) restore.Notice {
+func (svc *Service) leftOutPromoted(share string, c inventory.Copy) finding.Notice {
 	tree := sharetree.Of(svc.Inventory.Among(func(id certs.ID) bool { return id == c.ID.Holder }))
 	adviser := advice.Adviser{Me: svc.Me, NameOf: svc.Peers.NameOf}
-	return restore.Notice{Kind: restore.LeftOutPromoted, Share: share, Next: adviser.ForPromoted(tree, c)}
+	return finding.Notice{Share: share, Finding: finding.LeftOutPromoted{Next: adviser.ForPromoted(tree, c)}}
 }

@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/mesh/core/finding"
 )
 
 // Placed is one subvolume of a built share.
@@ -176,7 +177,7 @@ func (a *Assembling) addFound(ctx context.Context, p nesting.Part) error {
 	if isFree {
 		return a.add(ctx, p.Snapshot, p.Path)
 	}
-	a.Notices = append(a.Notices, Notice{Kind: PartNotPlaced, Part: p.Path})
+	a.Notices = append(a.Notices, finding.Notice{Part: p.Path, Finding: finding.PartNotPlaced{}})
 	if !a.Accept.Missing {
 		a.unplaced = append(a.unplaced, p.Path)
 	}

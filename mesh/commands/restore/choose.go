@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/state"
@@ -138,10 +139,11 @@ func (f *Finder) Check(c Choice, subject string, accept Tolerance) error {
 		e := fail.PartsMissing(subject, c.Root.Name, missing)
 		for _, folder := range c.FormerFolders {
 			if folder.IsRestored {
-				e = e.Fact("with --allow-missing, %s returns as the folder that it was in snapshot %s", folder.Part, folder.Snapshot)
+				e = e.Fact("%s, %s returns as the folder that it was in snapshot %s",
+					fail.IfMissingAllowed, folder.Part, phrase.Snapshot(folder.Snapshot))
 				continue
 			}
-			e = e.Fact("snapshot %s is from before %s was a subvolume, and may have its files", folder.Snapshot, folder.Part)
+			e = e.Fact("snapshot %s is from before %s was a subvolume, and may have its files", phrase.Snapshot(folder.Snapshot), folder.Part)
 		}
 		return WithGaps(e, f.AllGaps())
 	}

@@ -7,19 +7,12 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/finding"
 )
 
-// EarlierFiles has the operands of a "btrmesh restore" that adds files which the chosen snapshots lack.
-type EarlierFiles struct {
-	From, Snapshot string
-	To             string // empty for the original place
-
-	source model.Snapshot
-}
-
 // earlierFiles returns the restore of a path of the share from s.
-func (o *Order) earlierFiles(at string, s model.Snapshot) EarlierFiles {
-	files := EarlierFiles{From: path.Join(o.Subject, at), Snapshot: s.Name, source: s}
+func (o *Order) earlierFiles(at string, s model.Snapshot) finding.EarlierFiles {
+	files := finding.EarlierFiles{From: path.Join(o.Subject, at), Snapshot: s.Name, Source: s}
 	switch {
 	case o.Purpose == ForRecovery:
 		files.From = path.Join(o.As, at)
@@ -49,18 +42,18 @@ func (c Choice) recordOf(at string) (outer nesting.Part, recorded model.Part, fo
 // movedFiles locates the files that moved between a part and the subvolume around it, if c has them from different times.
 // They have left the newer one, and have not reached the older one. They look like deleted files, so the owner decides.
 // The result is zero if no earlier snapshot has them.
-func (o *Order) movedFiles(c Choice, part nesting.Part) EarlierFiles {
+func (o *Order) movedFiles(c Choice, part nesting.Part) finding.EarlierFiles {
 	if c.Named || o.Purpose == ForTest {
-		return EarlierFiles{}
+		return finding.EarlierFiles{}
 	}
 	if outer, recorded, found := c.recordOf(part.Path); found && !recorded.IsKeptIn(part.Snapshot) {
 		return o.beforeDrift(outer, recorded)
 	}
-	return EarlierFiles{}
+	return finding.EarlierFiles{}
 }
 
 // beforeDrift returns the newer of outer and its part, as it was when both were last copied together.
-func (o *Order) beforeDrift(outer nesting.Part, recorded model.Part) EarlierFiles {
+func (o *Order) beforeDrift(outer nesting.Part, recorded model.Part) finding.EarlierFiles {
 	history := seq.Filter(o.Finder.History(outer.Snapshot, recorded), model.Snapshot.IsIntact)
 	indexOf := func(p model.Part) int { return slices.IndexFunc(history, p.IsReachedBy) }
 	if i := indexOf(recorded); i >= 0 {
@@ -70,5 +63,5 @@ func (o *Order) beforeDrift(outer nesting.Part, recorded model.Part) EarlierFile
 	if last := model.LastBeforeMissing(around, recorded, func(p model.Part) bool { return indexOf(p) >= 0 }); last >= 0 {
 		return o.earlierFiles(outer.Path, around[last])
 	}
-	return EarlierFiles{}
+	return finding.EarlierFiles{}
 }

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -21,7 +22,7 @@ var errNotContinued = errors.New("no task of this appliance continues its replic
 
 // PinMovedFiles pins the snapshots that notices name for moved files, if o replaces a lost share. The next run could delete
 // them, so the call belongs between fetching the share and publishing it. The share matters more, so a failure is only a notice.
-func (o *Order) PinMovedFiles(ctx context.Context, notices []Notice) (results []Notice) {
+func (o *Order) PinMovedFiles(ctx context.Context, notices []finding.Notice) (results []finding.Notice) {
 	takesOwnName := o.Purpose == ForCopy && o.Task != nil && o.As == o.Task.Share
 	if o.Purpose != ForRecovery && !takesOwnName {
 		return nil
@@ -30,13 +31,14 @@ func (o *Order) PinMovedFiles(ctx context.Context, notices []Notice) (results []
 	pin := model.Pin{Kind: model.PinManual, Note: "may have files that the recovery lacks", CreatedAt: now, Until: now.Add(movedPinDuration)}
 	isDone := map[btrfs.UUID]bool{}
 	for _, n := range notices {
-		if n.Moved.Snapshot == "" || isDone[n.Moved.source.Origin] {
+		moved := n.MovedFiles()
+		if moved.Snapshot == "" || isDone[moved.Source.Origin] {
 			continue
 		}
-		isDone[n.Moved.source.Origin] = true
-		result := Notice{Kind: MovedFilesPinned, Moved: n.Moved, Until: pin.Until}
-		if err := o.pinWithParts(ctx, n.Moved.source, pin); err != nil {
-			result = Notice{Kind: MovedFilesNotPinned, Moved: n.Moved, Problem: Reason(err)}
+		isDone[moved.Source.Origin] = true
+		result := finding.Of(finding.MovedFilesPinned{Moved: moved, Until: pin.Until})
+		if err := o.pinWithParts(ctx, moved.Source, pin); err != nil {
+			result = finding.Of(finding.MovedFilesNotPinned{Moved: moved, Problem: Reason(err)})
 		}
 		results = append(results, result)
 	}

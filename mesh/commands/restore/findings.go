@@ -7,12 +7,13 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 )
 
 // findings returns what speaks against restoring one subvolume of a choice from a copy.
-func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice {
-	var notices []Notice
+func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []finding.Notice {
+	var notices []finding.Notice
 	if !c.Named {
 		restored := part.Snapshot
 		restored.Provenance.Ignored = from.Provenance.Ignored
@@ -21,29 +22,29 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 	// The parts of a handover end with their own last snapshots.
 	isHandedOver := from.Shelf != nil && from.Shelf.Task.HasSentLast()
 	if !part.Exact && !isHandedOver {
-		notices = append(notices, Notice{Kind: PartOfOtherTime, Snapshot: part.Snapshot.Name, Moved: o.movedFiles(c, part)})
+		notices = append(notices, finding.Of(finding.PartOfOtherTime{Snapshot: part.Snapshot.Name, Moved: o.movedFiles(c, part)}))
 	}
 	if part.Snapshot.Provenance.Edited {
-		notices = append(notices, Notice{Kind: Edited, Snapshot: part.Snapshot.Name})
+		notices = append(notices, finding.Of(finding.Edited{Snapshot: part.Snapshot.Name}))
 	}
 	if from.IsFiltered() {
-		notices = append(notices, Notice{Kind: Filtered, Ignored: from.Provenance.Ignored, Snapshot: from.lastUnfiltered()})
+		notices = append(notices, finding.Of(finding.Filtered{Ignored: from.Provenance.Ignored, Snapshot: from.lastUnfiltered()}))
 	}
 	if passed := c.passedOver(part); passed != "" {
-		notices = append(notices, Notice{Kind: PassedOver, Snapshot: passed})
+		notices = append(notices, finding.Of(finding.PassedOver{Snapshot: passed}))
 	}
 	if part.Path == "." && c.empty != "" {
-		notices = append(notices, Notice{Kind: EmptyPassedOver, Snapshot: c.empty})
+		notices = append(notices, finding.Of(finding.EmptyPassedOver{Snapshot: c.empty}))
 	}
 	if before := o.Finder.massChangeBefore(part.Snapshot); before != "" {
-		notices = append(notices, Notice{Kind: AfterMassChange, Snapshot: before})
+		notices = append(notices, finding.Of(finding.AfterMassChange{Snapshot: before}))
 	}
 	if part.Path == "." && o.Replica != nil {
 		notices = append(notices, modifications(c, *o.Replica)...)
 	}
 	notices = append(notices, o.reportedDefects(part.Snapshot, from)...)
 	for _, gap := range o.gapsHidingNewer(c, from) {
-		notices = append(notices, Notice{Kind: NewerMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Problem: gap.Reason})
+		notices = append(notices, finding.Of(finding.NewerMayExist{Appliance: gap.Appliance, Pool: gap.Pool, Problem: gap.Reason}))
 	}
 	if part.Path == "." {
 		notices = append(notices, o.closerElsewhere(c.Root)...)
@@ -58,49 +59,49 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []Notice 
 }
 
 // closerElsewhere names the absent places that may have a better snapshot than chosen for the time of the order.
-func (o *Order) closerElsewhere(chosen model.Snapshot) (notices []Notice) {
+func (o *Order) closerElsewhere(chosen model.Snapshot) (notices []finding.Notice) {
 	if o.Task == nil || o.Snapshot.Before.IsZero() {
 		return nil
 	}
 	tasks := o.Finder.TasksOf(chosen)
 	for _, gap := range o.gapsHidingCloser(o.Finder.HistoryOf(chosen.Share, tasks), chosen, tasks) {
-		notices = append(notices, Notice{Kind: CloserMayExist, Appliance: gap.Appliance, Pool: gap.Pool, Snapshot: chosen.Name})
+		notices = append(notices, finding.Of(finding.CloserMayExist{Appliance: gap.Appliance, Pool: gap.Pool, Snapshot: chosen.Name}))
 	}
 	return notices
 }
 
 // modifications reports that the chosen snapshot of a replica, or a newer one, has changed since it was received.
-func modifications(c Choice, r inventory.Replica) []Notice {
+func modifications(c Choice, r inventory.Replica) []finding.Notice {
 	if c.modified != nil {
-		return []Notice{{Kind: Modified, Problem: c.modified.Problem}}
+		return []finding.Notice{{Finding: finding.Modified{Problem: c.modified.Problem}}}
 	}
 	if newest := r.Newest(); !c.Named && newest.Problem != "" && newest.Dir != c.Root.Name {
-		return []Notice{{Kind: PassedOver, Snapshot: newest.Dir, Problem: newest.Problem}}
+		return []finding.Notice{{Finding: finding.PassedOver{Snapshot: newest.Dir, IsModified: true}}}
 	}
 	return nil
 }
 
 // reportedDefects lists what the reports of the mesh say against a subvolume that is made from a replica.
-func (o *Order) reportedDefects(s model.Snapshot, from StoredCopy) []Notice {
+func (o *Order) reportedDefects(s model.Snapshot, from StoredCopy) []finding.Notice {
 	if from.Shelf == nil {
 		return nil
 	}
-	var notices []Notice
+	var notices []finding.Notice
 	writer := from.Shelf.Task
 	flags := writer.InodeFlags
 	for _, t := range o.Finder.TasksOf(s) {
 		flags |= btrfs.InodeFlags(t.InodeFlags)
 	}
 	if flags.Warning() != "" {
-		notices = append(notices, Notice{Kind: FlagsLost, Flags: flags})
+		notices = append(notices, finding.Of(finding.FlagsLost{Flags: flags}))
 	}
 	if len(writer.Omits) > 0 && !s.Provenance.ListsParts {
-		notices = append(notices, Notice{Kind: Omitted, Names: writer.Omits})
+		notices = append(notices, finding.Of(finding.Omitted{Parts: writer.Omits}))
 	}
 	for _, c := range o.Finder.Reported().CopiesOf(s.Share) {
 		isOwnPromotion := c.ID.Holder == o.Me && c.ID.Pool == o.Pool.UUID
 		if c.State == inventory.Promoted && !isOwnPromotion {
-			notices = append(notices, Notice{Kind: PromotedElsewhere, Appliance: o.Peers.NameOf(c.ID.Holder)})
+			notices = append(notices, finding.Of(finding.PromotedElsewhere{Appliance: o.Peers.NameOf(c.ID.Holder)}))
 		}
 	}
 	return notices

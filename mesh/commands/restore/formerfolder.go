@@ -10,15 +10,17 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 )
 
 // FormerFolder locates the files that a part without a copy had before it became a subvolume.
 type FormerFolder struct {
-	EarlierFiles
+	finding.EarlierFiles
 	Part       string // relative to the restored share
 	IsCertain  bool   // "share convert" made the part; any other may have started empty
 	IsRestored bool   // the order puts the folder in the place of the part
@@ -81,10 +83,10 @@ func (o *Order) withFolders(ctx context.Context, c Choice) Choice {
 	for i, folder := range c.FormerFolders {
 		switch {
 		case !o.RestoresFolders, folder.wasCopied:
-		case o.hasDirectory(ctx, folder.source, folder.dir):
+		case o.hasDirectory(ctx, folder.Source, folder.dir):
 			c.FormerFolders[i].IsRestored = true
 		case folder.IsCertain: // the folder had another name then
-			c.FormerFolders[i].EarlierFiles = o.earlierFiles(folder.outer, folder.source)
+			c.FormerFolders[i].EarlierFiles = o.earlierFiles(folder.outer, folder.Source)
 		}
 	}
 	return c
@@ -106,7 +108,7 @@ func (x Fetcher) HasFolder(ctx context.Context, c Choice, at string) bool {
 	dir := strings.TrimPrefix(at, inner.Path+"/")
 	for _, folder := range c.FormerFolders {
 		if folder.Part == inner.Path && folder.IsRestored {
-			source = folder.source
+			source = folder.Source
 			dir = path.Join(folder.dir, dir)
 		}
 	}
@@ -141,7 +143,7 @@ func (a *Assembling) addFormerFolder(ctx context.Context, folder FormerFolder) e
 		return err
 	}
 	defer into.Close() //nolint:errcheck // opened for reading
-	d, release := a.openDirectory(ctx, a.Finder.copiesOf(folder.source.Origin), path.Join(a.Subject, folder.outer), folder.dir)
+	d, release := a.openDirectory(ctx, a.Finder.copiesOf(folder.Source.Origin), path.Join(a.Subject, folder.outer), folder.dir)
 	defer release()
 	skipped, err := d.Salvage(ctx, into)
 	if err != nil {
@@ -198,7 +200,7 @@ func (o *Order) chooseBeforePart(notFound error) (Choice, error) {
 		return Choice{}, notFound
 	}
 	if o.Folder != "" {
-		return Choice{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", c.Root.Name, part.Name).
+		return Choice{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", phrase.Snapshot(c.Root.Name), part.Name).
 			Fact("a restore brings back the files of a folder in it and keeps new ones; a rollback of %s also removes those", part.Name).
 			Hint(hint.Restore.For(path.Join(part.Name, o.Folder)).With("--at", c.Root.Name).Switch("--overwrite"))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -21,7 +22,7 @@ func (o *Order) limitToFolder(c Choice) (Choice, error) {
 			continue
 		}
 		name := path.Join(o.As, part.Path)
-		e := problem.Usage("%s was a subvolume at the time of snapshot %s, so it can only return as a whole.", name, c.Root.Name)
+		e := problem.Usage("%s was a subvolume at the time of snapshot %s, so it can only return as a whole.", name, phrase.Snapshot(c.Root.Name))
 		if part.State == nesting.Found {
 			e = e.Hint(step.RollBack(name, part.Snapshot.Name))
 		}

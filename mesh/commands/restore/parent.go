@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/places"
@@ -56,8 +57,8 @@ func hasParentFor(at *Shelf, local []catalog.Entry) bool {
 // fetched one snapshot, which the other targets may lack.
 //
 // The share matters more, so a failure is only logged. The task's next run then asks for a full send.
-func (x Fetcher) ContinueReplicas(ctx context.Context, subvolumes []Placed) []Notice {
-	var notices []Notice
+func (x Fetcher) ContinueReplicas(ctx context.Context, subvolumes []Placed) []finding.Notice {
+	var notices []finding.Notice
 	for _, one := range subvolumes {
 		if one.MadeFrom.IsZero() { // see NotAnAncestor
 			continue
@@ -67,7 +68,7 @@ func (x Fetcher) ContinueReplicas(ctx context.Context, subvolumes []Placed) []No
 			if err != nil {
 				x.Log.Warn("no parent provided", "task", t.Name, "err", err)
 			} else if isFull {
-				notices = append(notices, Notice{Kind: NoCommonSnapshot, Task: t.Name})
+				notices = append(notices, finding.Of(finding.NoCommonSnapshot{Task: t.Name}))
 			}
 		}
 	}

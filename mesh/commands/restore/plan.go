@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
@@ -75,7 +76,7 @@ func (p *Plan) Add(other Plan) {
 type Planned struct {
 	Choice
 	Plan    Plan
-	Notices []Notice
+	Notices []finding.Notice
 }
 
 // Prepare chooses and describes the snapshots of o. If they fall short in a way that the owner has not accepted, the
@@ -131,10 +132,7 @@ func (o *Order) Describe(ctx context.Context, c Choice, used map[string]StoredCo
 	return p, nil
 }
 
-func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting.Part, from StoredCopy, notices []Notice) PlannedPart {
-	has := func(kind NoticeKind) bool {
-		return slices.ContainsFunc(notices, func(n Notice) bool { return n.Kind == kind })
-	}
+func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting.Part, from StoredCopy, notices []finding.Notice) PlannedPart {
 	part.Snapshot.Provenance.Ignored = from.Provenance.Ignored // each copy of a snapshot has its own filter
 	row.Action = Create
 	row.Gap = part.Gap()
@@ -150,9 +148,9 @@ func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting
 	case from.Shelf != nil:
 		row.Bytes = from.Shelf.Bytes
 	}
-	row.Alarm = has(AfterMassChange)
-	row.Damage = has(PassedOver) || !from.isIntact()
-	row.NewerWork = has(WorkElsewhere)
+	row.Alarm = slices.ContainsFunc(notices, finding.Is[finding.AfterMassChange])
+	row.Damage = slices.ContainsFunc(notices, finding.Is[finding.PassedOver]) || !from.isIntact()
+	row.NewerWork = slices.ContainsFunc(notices, finding.Is[finding.WorkElsewhere])
 	return row
 }
 

@@ -7,9 +7,11 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -60,7 +62,7 @@ func (svc *Service) TestReplica(ctx context.Context, r inventory.Replica, allowM
 	switch {
 	case err == nil:
 	case slices.Contains(Obstacles, problem.AsError(err).Code), problem.AsError(err).Code == problem.CodeSnapshotDamaged:
-		test.Notices = append(test.Notices, Notice{Kind: NotAssembled, Problem: Reason(err)})
+		test.Notices = append(test.Notices, finding.Of(finding.NotAssembled{Problem: Reason(err)}))
 		return test, nil
 	default:
 		return test, err
@@ -84,11 +86,11 @@ func (svc *Service) TestSnapshot(
 // checkPlaced fails if the test copy of a replica lacks parts that had no place in it.
 func (b Built) checkPlaced(replica string, allowMissing bool) error {
 	var unplaced []string
-	for _, n := range seq.Filter(b.Notices, func(n Notice) bool { return n.Kind == PartNotPlaced }) {
+	for _, n := range seq.Filter(b.Notices, finding.Is[finding.PartNotPlaced]) {
 		unplaced = append(unplaced, n.Part)
 	}
 	if len(unplaced) > 0 && !allowMissing {
-		return fail.PartsNotPlaced("the test copy of "+replica, unplaced)
+		return fail.PartsNotPlaced(phrase.Sprintf("the test copy of %s", phrase.Replica(replica)), unplaced)
 	}
 	return nil
 }

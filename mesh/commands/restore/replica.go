@@ -13,6 +13,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/event"
@@ -71,7 +72,7 @@ func BestReplica(replicas []inventory.Replica, which Selector) inventory.Replica
 func (svc *Service) poolToRestore(ctx context.Context, r inventory.Replica, given string) (pools.View, error) {
 	if !r.Pool.IsVault() {
 		if given != "" && given != r.Pool.Name {
-			return pools.View{}, problem.Usage("%s can be restored only in its own pool, %s.", r.Address, r.Pool.Name)
+			return pools.View{}, problem.Usage("%s can be restored only in its own pool, %s.", phrase.Replica(r.Address), r.Pool.Name)
 		}
 		return r.Pool, nil
 	}
@@ -85,7 +86,7 @@ func (svc *Service) poolToRestore(ctx context.Context, r inventory.Replica, give
 	case len(all) == 1:
 		return all[0], nil
 	}
-	return pools.View{}, problem.Usage("choose a pool for the new share with --pool.")
+	return pools.View{}, problem.Usage("choose a pool for the new share%s.", phrase.ForTerminal(" with --pool"))
 }
 
 // StoredReplica returns the replica beside root that a subvolume is sent to.
@@ -176,7 +177,7 @@ func (o *Order) chooseModified(history []model.Snapshot) (Choice, error) {
 	}
 	if damage := history[i].Damage; damage.Condition() != model.Intact {
 		return Choice{}, problem.Errorf(problem.CodeSnapshotDamaged, "snapshot %s of %s is damaged, and it changed after it was received.",
-			stored[i].Dir, o.Subject)
+			phrase.Snapshot(stored[i].Dir), o.Subject)
 	}
 	return Choice{RestorePoint: nesting.RestorePoint{Root: history[i]}, Named: !o.Snapshot.IsNewest(), modified: &stored[i]}, nil
 }

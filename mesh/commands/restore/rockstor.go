@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/machine/rockstor"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 )
 
@@ -24,11 +25,11 @@ const SystemPrefix = "@/"
 func IsAtTop(name string) bool { return !strings.Contains(strings.TrimPrefix(name, SystemPrefix), "/") }
 
 // CreateNotices warns if Rockstor will mistake the subvolume that a restore creates under a name.
-func (svc *Service) CreateNotices(name string) []Notice {
+func (svc *Service) CreateNotices(name string) []finding.Notice {
 	if !svc.Rockstor || IsAtTop(name) || svc.isUnparsable(name) {
 		return nil
 	}
-	return []Notice{{Kind: RockstorSeesSnapshot, Names: []string{name}}}
+	return []finding.Notice{{Finding: finding.RockstorSeesSnapshot{Name: name}}}
 }
 
 // isUnparsable reports whether a btrfs snapshot at a path would end Rockstor's start-up. Rockstor opens each snapshot by the

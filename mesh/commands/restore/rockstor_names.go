@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/stall"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/shares"
 )
@@ -55,11 +56,11 @@ func (o *Order) CheckNamespace(ctx context.Context) error {
 }
 
 // RenamedNotices says that a share gets another name for Rockstor's sake, if it does.
-func RenamedNotices(original, name string) []Notice {
+func RenamedNotices(original, name string) []finding.Notice {
 	if name == original {
 		return nil
 	}
-	return []Notice{{Kind: RockstorNeedsName, Names: []string{original, name}}}
+	return []finding.Notice{{Finding: finding.RockstorNeedsName{Original: original, Name: name}}}
 }
 
 // HasShareCalled reports whether one of some replicas copies a share with the given name.

@@ -11,6 +11,8 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/replication/places"
 )
 
@@ -31,7 +33,7 @@ func (a *Assembling) salvage(ctx context.Context, s model.Snapshot, at string) e
 	}
 	mayBeIntact := slices.ContainsFunc(copies, func(c StoredCopy) bool { return c.Condition != model.Damaged })
 	if skipped.IsZero() && mayBeIntact {
-		a.Notices = append(a.Notices, Notice{Kind: InDoubt, Part: PartName(at)})
+		a.Notices = append(a.Notices, finding.Notice{Part: PartName(at), Finding: finding.InDoubt{}})
 	}
 	skipped.More = skipped.More || (skipped.IsZero() && !mayBeIntact) // the record of the damage may name no files
 	a.Skipped.Add(skipped.Below(at))
@@ -130,7 +132,7 @@ func (b Built) Incomplete(share string) error {
 		}
 		return e
 	case len(b.unplaced) > 0:
-		return fail.PartsNotPlaced(share, b.unplaced)
+		return fail.PartsNotPlaced(phrase.Of(share), b.unplaced)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
@@ -111,17 +112,17 @@ func (o *Order) checkSearch(history []model.Snapshot, chosen model.Snapshot, fou
 		return e
 	case t.LocalOnly:
 		return problem.Errorf(problem.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.",
-			t.Name, cmp.Or(o.Snapshot.Text, t.LastCommitted)).Hint(listHint)
+			t.Name, phrase.Snapshot(cmp.Or(o.Snapshot.Text, t.LastCommitted))).Hint(listHint)
 	default:
 		return fail.SnapshotNotFound(t.Name, o.Snapshot.Text, newestNames(history))
 	}
 }
 
-func describeWanted(which Selector) string {
+func describeWanted(which Selector) phrase.Text {
 	if which.IsNewest() {
 		return "a snapshot"
 	}
-	return "snapshot " + which.Text
+	return phrase.Sprintf("snapshot %s", phrase.Snapshot(which.Text))
 }
 
 // maxNamedSnapshots limits the snapshot names in an error.

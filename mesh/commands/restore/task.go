@@ -9,7 +9,9 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/replication/vaultpool"
@@ -20,13 +22,13 @@ import (
 type Outcome struct {
 	Snapshot string // that the restore of one share used
 	Plan     Plan
-	Notices  []Notice
+	Notices  []finding.Notice
 	Shares   []string // that a recovery has completed, as POOL:NAME
 }
 
 // HasUnwritablePlace reports whether a recovery has noted a place to which its copies do not continue.
 func (o Outcome) HasUnwritablePlace() bool {
-	return slices.ContainsFunc(o.Notices, func(n Notice) bool { return n.Kind == PlaceUnwritable })
+	return slices.ContainsFunc(o.Notices, finding.Is[finding.PlaceUnwritable])
 }
 
 // RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.
@@ -126,10 +128,10 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 	if err := result.Incomplete(req.As); err != nil {
 		return result.outcome(), err
 	}
-	if isHidden := func(n Notice) bool { return n.Kind == NewerMayExist }; slices.ContainsFunc(result.Notices, isHidden) {
+	if isHidden := finding.Is[finding.NewerMayExist]; slices.ContainsFunc(result.Notices, isHidden) {
 		result.Notices = slices.DeleteFunc(result.Notices, isHidden)
 		e := problem.Errorf(problem.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
-			req.As, result.Root.Name)
+			req.As, phrase.Snapshot(result.Root.Name))
 		fix := hint.SnapshotList.For(t.Name).Remark("once it is available again")
 		return result.outcome(), WithGaps(e, result.Plan.Gaps).Hint(fix)
 	}
@@ -158,7 +160,7 @@ func (o *Order) CreateForTask(ctx context.Context, p Planned) (Built, error) {
 	}
 	for _, one := range result.Placed {
 		if tasks := o.Finder.TasksOf(one.Snapshot); len(tasks) > 0 && one.MadeFrom.IsZero() {
-			result.Notices = append(result.Notices, Notice{Kind: NotAnAncestor, Task: tasks[0].Name})
+			result.Notices = append(result.Notices, finding.Of(finding.NotAnAncestor{Task: tasks[0].Name}))
 		}
 	}
 	return result, nil

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 )
 
@@ -27,12 +28,12 @@ type tips struct {
 }
 
 // otherTips names the snapshots that may have work which a restore of s lacks.
-func (f *Finder) otherTips(s model.Snapshot) []Notice {
+func (f *Finder) otherTips(s model.Snapshot) []finding.Notice {
 	all := f.tipsOf(s)
-	var notices []Notice
+	var notices []finding.Notice
 	for _, t := range all.list {
 		if order, isLacking := all.lacks(s.Position(), t); isLacking {
-			notices = append(notices, Notice{Kind: WorkElsewhere, Snapshot: t.name, Appliance: t.place, Order: order, Ignored: t.ignored})
+			notices = append(notices, finding.Of(finding.WorkElsewhere{Snapshot: t.name, Place: t.place, Order: order, Ignored: t.ignored}))
 		}
 	}
 	return notices

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/finding"
 )
 
 // branch returns the snapshot of hour 1, followed by that of hour 9 from a subvolume that was restored from it.
@@ -37,7 +38,8 @@ func TestNewerWork_BeforeAndAfterARestore(t *testing.T) {
 		f := finderOf(hourly(1, 2), c.elsewhere)
 		var before []string
 		for _, n := range f.otherTips(chosen) {
-			before = append(before, n.Snapshot)
+			work, _ := n.Finding.(finding.WorkElsewhere)
+			before = append(before, work.Snapshot)
 		}
 		live := model.Position{Subvolume: btrfs.UUID{3}, Sequence: 1, Exact: true, Forks: model.ForksOfRestore(chosen, nil)}
 		after := f.WorkLackedBy(live, f.Shelves[:1], f.Shelves[1:])[f.Shelves[1]]

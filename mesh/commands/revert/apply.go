@@ -13,9 +13,11 @@ import (
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/event"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/source"
 	"btrmesh/state"
@@ -217,9 +219,9 @@ func (svc *Service) revertPart(ctx context.Context, a *Attempt, part model.Rever
 	}
 	if a.Kind.IsTakeover() && live.Name != name { // see followRenames
 		if err := svc.Restores.RenamePart(a.pool, live, name); err != nil { // something may be mounted there
-			a.unmoved = append(a.unmoved, restore.Notice{
-				Kind: restore.PartNotMoved, Part: part.Path, Names: []string{live.Name}, Problem: err.Error(),
-			})
+			a.unmoved = append(a.unmoved, finding.Notice{Part: part.Path, Finding: finding.PartNotMoved{
+				Name: live.Name, Problem: phrase.Cause(err),
+			}})
 		}
 		if live, err = a.pool.ShareByUUID(ctx, part.Share); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/openfiles"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 )
 
@@ -35,14 +36,14 @@ type Change struct {
 	Task    string   // that hands it over
 	Targets []string // the appliances to which a failover or failback replicates it
 	Plan    restore.Plan
-	Notices []restore.Notice
+	Notices []finding.Notice
 	Err     error // why this share failed; the others go on
 }
 
 // Changes is the result of an operation on several shares. It accompanies an error if some were changed.
 type Changes struct {
 	Shares  []Change
-	Notices []restore.Notice
+	Notices []finding.Notice
 	Next    hint.List // if all shares have succeeded
 
 	Casualties    []Casualty // that a rollback leaves out

@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
-	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 )
 
 // A part that was a folder at the time of the snapshot stays a subvolume, and gets the files of that folder. The
@@ -39,7 +39,7 @@ func (p *Plan) planAroundFolders(ctx context.Context, outer *Step, r inplace.Rev
 		inner.dir = path.Join(outer.dir, conflict.Path)
 		inner.outer = outer
 		r.Moved.Paths = append(r.Moved.Paths, conflict.Path)
-		p.replaceNewerNotice(inner.Path, restore.PartGetsFolder)
+		p.replaceNewerNotice(inner.Path, finding.PartGetsFolder{})
 	}
 }
 
@@ -54,7 +54,7 @@ func (p *Plan) previewFolders(outer *Step) error {
 	}
 	for _, rel := range outer.Live.Nested {
 		at := path.Join(outer.Path, rel)
-		isNewer := p.replaceNewerNotice(at, restore.PartMayGetFolder)
+		isNewer := p.replaceNewerNotice(at, finding.PartMayGetFolder{})
 		isHere := func(folder inplace.ConvertedFolder) bool { return folder.InPlace && folder.Path == rel }
 		if isNewer && slices.ContainsFunc(converted, isHere) && p.stepAt(at) == nil {
 			return errPartWithoutTask(problem.CodeShareExists, path.Join(outer.Live.Name, rel))
@@ -63,11 +63,11 @@ func (p *Plan) previewFolders(outer *Step) error {
 	return nil
 }
 
-// replaceNewerNotice changes the kind of the notice that a part stays as it is, and reports whether there is one.
-func (p *Plan) replaceNewerNotice(part string, kind restore.NoticeKind) bool {
-	i := slices.IndexFunc(p.Notices, func(n restore.Notice) bool { return n.Kind == restore.PartIsNewer && n.Part == part })
+// replaceNewerNotice changes the notice that a part stays as it is, and reports whether there is one.
+func (p *Plan) replaceNewerNotice(part string, instead finding.Finding) bool {
+	i := slices.IndexFunc(p.Notices, func(n finding.Notice) bool { return finding.Is[finding.PartIsNewer](n) && n.Part == part })
 	if i >= 0 {
-		p.Notices[i].Kind = kind
+		p.Notices[i].Finding = instead
 	}
 	return i >= 0
 }

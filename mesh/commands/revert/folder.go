@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
@@ -46,9 +47,9 @@ func (p *Plan) explainFolder(err error) error {
 	switch {
 	case errors.Is(err, inplace.ErrNoFolder) && pattern != "":
 		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",
-			root.Snapshot.Name, name, pattern).Hint(hint.FileVersions.For(name))
+			phrase.Snapshot(root.Snapshot.Name), name, pattern).Hint(hint.FileVersions.For(name))
 	case errors.Is(err, inplace.ErrNoFolder):
-		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", root.Snapshot.Name, name).
+		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", phrase.Snapshot(root.Snapshot.Name), name).
 			Fact("restore a single file instead of rolling it back").Hint(hint.FileVersions.For(name))
 	case errors.Is(err, inplace.ErrFolderBlocked):
 		return fail.BadDestination(name, inplace.ErrFolderBlocked.Error())

@@ -3,21 +3,23 @@ package revert
 import (
 	"context"
 	"path"
+	"reflect"
 	"slices"
 
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 )
 
 // noticesInPlace adapts the notices of c, which are those for a new share. A part without a snapshot is not left empty
 // if it is live: it stays as it is.
 func (p *Plan) noticesInPlace(
 	ctx context.Context, o *restore.Order, shares map[string]BoundShare, root BoundShare, c restore.Planned,
-) []restore.Notice {
-	notices := seq.Filter(c.Notices, func(n restore.Notice) bool {
-		return n.Kind != restore.Filtered && n.Kind != restore.RockstorSeesSnapshot
+) []finding.Notice {
+	notices := seq.Filter(c.Notices, func(n finding.Notice) bool {
+		return !finding.Is[finding.Filtered](n) && !finding.Is[finding.RockstorSeesSnapshot](n)
 	})
 	for _, part := range c.Parts {
 		if part.State == nesting.Found || part.Tentative {
@@ -29,9 +31,10 @@ func (p *Plan) noticesInPlace(
 			continue
 		}
 		gap := o.NoticeOfGap(c.Choice, part)
-		notices = slices.DeleteFunc(notices, func(n restore.Notice) bool {
-			isAboutEmptiness := n.Kind == gap.Kind || (isLive && (n.Kind == restore.NoLongerCopied || n.Kind == restore.PartWasFolder))
-			return n.Part == gap.Part && isAboutEmptiness
+		notices = slices.DeleteFunc(notices, func(n finding.Notice) bool {
+			isAboutEmptiness := reflect.TypeOf(n.Finding) == reflect.TypeOf(gap.Finding)
+			isAboutAbsence := finding.Is[finding.NoLongerCopied](n) || finding.Is[finding.PartWasFolder](n)
+			return n.Part == gap.Part && (isAboutEmptiness || isLive && isAboutAbsence)
 		})
 		_, hasTask := shares[name]
 		if stays, isNews := p.noticeOfStaying(gap, name, hasTask); isNews {
@@ -43,19 +46,20 @@ func (p *Plan) noticesInPlace(
 
 // noticeOfStaying converts the notice of a gap. It reports false if the result lacks nothing: snapper's snapshots are no
 // state of the share, and the other appliance of a takeover never had an excluded part.
-func (p *Plan) noticeOfStaying(gap restore.Notice, name string, hasTask bool) (_ restore.Notice, isNews bool) {
-	isChosen := gap.Gap != nesting.PartMissing && gap.Gap != nesting.PartPaused
+func (p *Plan) noticeOfStaying(gap finding.Notice, name string, hasTask bool) (_ finding.Notice, isNews bool) {
+	empty, _ := gap.Finding.(finding.PartLeftEmpty)
+	isChosen := empty.Gap != nesting.PartMissing && empty.Gap != nesting.PartPaused
 	switch {
-	case gap.Kind == restore.LayersLeftEmpty:
-		return restore.Notice{Kind: restore.LayersStay, Part: gap.Part}, true
-	case gap.Kind == restore.SnapperStoreEmpty, isChosen && p.Kind.IsTakeover():
-		return restore.Notice{}, false
+	case finding.Is[finding.LayersLeftEmpty](gap):
+		return finding.Notice{Part: gap.Part, Finding: finding.LayersStay{}}, true
+	case finding.Is[finding.SnapperStoreEmpty](gap), isChosen && p.Kind.IsTakeover():
+		return finding.Notice{}, false
 	}
-	stays := restore.Notice{Kind: restore.PartNotReverted, Part: gap.Part, Gap: gap.Gap}
-	if hasTask && gap.Moved.Snapshot != "" && !p.Kind.IsTakeover() {
-		stays.Next = step.RollBack(name, gap.Moved.Snapshot)
+	stays := finding.PartNotReverted{Gap: empty.Gap}
+	if hasTask && empty.Moved.Snapshot != "" && !p.Kind.IsTakeover() {
+		stays.Next = step.RollBack(name, empty.Moved.Snapshot)
 	}
-	return stays, true
+	return finding.Notice{Part: gap.Part, Finding: stays}, true
 }
 
 func (p *Plan) hasSubvolume(ctx context.Context, name string) bool {

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/replication/source"
 )
@@ -27,7 +28,7 @@ type Attempt struct {
 
 	extra   []string // names of the further snapshots
 	left    []string // see btrfs.RevertRequest.Left; relative to the share
-	unmoved []restore.Notice
+	unmoved []finding.Notice
 }
 
 // pinTree pins the present state of the subvolumes of an attempt.
@@ -62,7 +63,7 @@ func snapshotOf(saved []btrfs.Snapshot, live btrfs.Share) (btrfs.UUID, error) {
 }
 
 // InterimPins names the snapshots that were pinned while a reversion of the share was unfinished, if there are any.
-func InterimPins(f *restore.Finder, r model.Reversion) []restore.Notice {
+func InterimPins(f *restore.Finder, r model.Reversion) []finding.Notice {
 	var names []string
 	for _, e := range f.Own {
 		isInterim := e.Share == r.Root() && e.Provenance.Unfinished && restore.IsNamedBefore(r.Saved, e.Name)
@@ -73,11 +74,11 @@ func InterimPins(f *restore.Finder, r model.Reversion) []restore.Notice {
 	if len(names) == 0 {
 		return nil
 	}
-	return []restore.Notice{{Kind: restore.InterimPins, Names: names, Snapshot: r.Saved}}
+	return []finding.Notice{{Finding: finding.InterimPins{Snapshots: names, Before: r.Saved}}}
 }
 
 // ReadInterimPins is like InterimPins, for the snapshots that the pool has now.
-func (svc *Service) ReadInterimPins(ctx context.Context, pool *pools.Pool, r model.Reversion) ([]restore.Notice, error) {
+func (svc *Service) ReadInterimPins(ctx context.Context, pool *pools.Pool, r model.Reversion) ([]finding.Notice, error) {
 	f := svc.Restores.NewFinder(ctx)
 	if err := svc.Restores.ReadOwn(ctx, f, pool); err != nil {
 		return nil, err
@@ -86,20 +87,20 @@ func (svc *Service) ReadInterimPins(ctx context.Context, pool *pools.Pool, r mod
 }
 
 // Notices says what became of the writes during an attempt.
-func (a *Attempt) Notices() []restore.Notice {
+func (a *Attempt) Notices() []finding.Notice {
 	notices := slices.Clone(a.unmoved)
 	if len(a.extra) > 0 {
-		notices = append(notices, restore.Notice{Kind: restore.WritesPinned, Names: a.extra})
+		notices = append(notices, finding.Of(finding.WritesPinned{Snapshots: a.extra}))
 	}
 	if len(a.left) > 0 {
-		notices = append(notices, restore.Notice{Kind: restore.WritesLeft, Names: slices.Compact(slices.Sorted(slices.Values(a.left)))})
+		notices = append(notices, finding.Of(finding.WritesLeft{Paths: slices.Compact(slices.Sorted(slices.Values(a.left)))}))
 	}
 	for _, part := range a.Parts {
 		if part.Altered > 0 {
 			where := cmp.Or(a.FolderOf(part), restore.PartName(part.Path))
-			notices = append(notices, restore.Notice{
-				Kind: restore.ChangedSinceRollback, Part: where, Snapshot: a.Snapshot, Count: int(part.Altered),
-			})
+			notices = append(notices, finding.Notice{Part: where, Finding: finding.ChangedSinceRollback{
+				Snapshot: a.Snapshot, Count: int(part.Altered),
+			}})
 		}
 	}
 	return notices

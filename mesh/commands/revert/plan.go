@@ -20,6 +20,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/sharetree"
 )
@@ -30,7 +31,7 @@ type Plan struct {
 	Kind    model.ReversionKind
 	Chosen  restore.Plan // as if the share were created
 	Steps   []*Step      // the share itself, then the others from the outside in
-	Notices []restore.Notice
+	Notices []finding.Notice
 
 	isVacant    bool             // the share has no history of its own
 	Folder      string           // see model.Reversion
@@ -120,7 +121,7 @@ func (p *Plan) Match(ctx context.Context, o *restore.Order, shares map[string]Bo
 	for _, rel := range root.Nested {
 		isReverted := steps[rel] != nil && steps[rel].HasSnapshot()
 		if restore.IsInFolder(p.Folder, rel) && !isReverted && !accounted[rel] && !model.IsTransient(path.Join(root.Name, rel)) {
-			p.Notices = append(p.Notices, restore.Notice{Kind: restore.PartIsNewer, Part: rel})
+			p.Notices = append(p.Notices, finding.Notice{Part: rel, Finding: finding.PartIsNewer{}})
 		}
 	}
 	return p.CheckNoOtherReversion()
@@ -275,10 +276,10 @@ func (p *Plan) Describe() Change {
 	return change
 }
 
-func (p *Plan) noticeOfFilter(step *Step) restore.Notice {
-	n := restore.Notice{Kind: restore.Filtered, Part: restore.PartName(step.Path), Ignored: step.Snapshot.Provenance.Ignored}
+func (p *Plan) noticeOfFilter(step *Step) finding.Notice {
+	n := finding.Notice{Part: restore.PartName(step.Path), Finding: finding.Filtered{Ignored: step.Snapshot.Provenance.Ignored}}
 	if step.IsLive() && !p.isVacant {
-		n.Kind = restore.IgnoredFilesStay
+		n.Finding = finding.IgnoredFilesStay{Ignored: step.Snapshot.Provenance.Ignored}
 	}
 	return n
 }

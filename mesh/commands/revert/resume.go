@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/pools"
@@ -20,7 +21,7 @@ func unfinished(pool *pools.Pool, r model.Reversion, share string, cause error) 
 	share = path.Join(share, r.Folder)
 	e := problem.Errorf(problem.CodeRestoreIncomplete, "the %s of %s stopped half-way: %s.",
 		describeKind(r.Kind), share, restore.Reason(cause))
-	return e.Fact("the previous state is pinned as snapshot %s, and the share is not replicated until this is finished", r.Saved).
+	return e.Fact("the previous state is pinned as snapshot %s, and the share is not replicated until this is finished", phrase.Snapshot(r.Saved)).
 		Hint(resumeHint(pool, share))
 }
 

@@ -15,6 +15,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -92,7 +93,7 @@ func (p *Plan) checkRemovals(step *Step) error {
 		return nil
 	}
 	return problem.Errorf(problem.CodeRestoreIncomplete, "restic has changed snapshot %s of %s, so it may lack files. Nothing was changed.",
-		step.Snapshot.Name, step.Live.Name).
+		phrase.Snapshot(step.Snapshot.Name), step.Live.Name).
 		Fact("returning to it would remove %s that may have existed at that time", quantity.Count(step.Files.Removed, "file")).
 		Hint(p.restoreBesideHint())
 }
@@ -114,11 +115,11 @@ func (p *Plan) explain(step *Step, err error) error {
 	}
 	if conflict, ok := errors.AsType[*inplace.NestedConflictError](err); ok {
 		return problem.Errorf(problem.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",
-			step.Snapshot.Name, path.Join(step.Live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
+			phrase.Snapshot(step.Snapshot.Name), path.Join(step.Live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
 	}
 	if conflict, ok := errors.AsType[*inplace.IgnoredConflictError](err); ok {
 		return problem.Errorf(problem.CodeShareExists, "snapshot %s has a file where the folder %s is now, and that has ignored files.",
-			step.Snapshot.Name, shell.EscapePath(path.Join(step.Live.Name, conflict.Path))).
+			phrase.Snapshot(step.Snapshot.Name), shell.EscapePath(path.Join(step.Live.Name, conflict.Path))).
 			Fact("move that folder out of the share, then repeat the command")
 	}
 	return p.explainFolder(err)

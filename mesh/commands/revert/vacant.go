@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/shares"
 )
@@ -72,9 +73,9 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		return err != nil || !empty
 	}
 	if slices.ContainsFunc(begun.saved, hadFiles) {
-		chosen.Notices = append(chosen.Notices, restore.Notice{
-			Kind: restore.InterimPins, Names: []string{begun.saved[0].Name}, Snapshot: begun.Saved,
-		})
+		chosen.Notices = append(chosen.Notices, finding.Of(finding.InterimPins{
+			Snapshots: []string{begun.saved[0].Name}, Before: begun.Saved,
+		}))
 	}
 	return restore.Built{Planned: chosen, Placed: filled}, nil
 }

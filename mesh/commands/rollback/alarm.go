@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
@@ -18,7 +20,8 @@ import (
 )
 
 func errNoAlarm(subject string) *problem.Error {
-	return problem.Errorf(problem.CodeSnapshotNotFound, "%s has a mass-change alarm. Choose a time with --to instead.", subject).
+	return problem.Errorf(problem.CodeSnapshotNotFound, "%s has a mass-change alarm. Choose a time%s instead.", subject,
+		phrase.ForTerminal(" with --to")).
 		Fact("an alarm that was acknowledged no longer counts")
 }
 
@@ -42,7 +45,7 @@ func (svc *Service) alarmedShares(ctx context.Context) ([]revert.Target, error) 
 type shareAlarms struct {
 	raised      bool             // there is an alarm, reversed or not
 	own, nested []restore.Bound  // those that are not reversed
-	notices     []restore.Notice // about smaller changes since a reversal
+	notices     []finding.Notice // about smaller changes since a reversal
 }
 
 // alarmsOf collects the alarms of a share. It compares a subvolume whose alarms are all reversed with its snapshots,
@@ -73,7 +76,7 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 		if chores := choresBefore(attack, bounds); wasAttacked && len(chores) > 0 {
 			bounds = seq.Filter(bounds, func(b restore.Bound) bool { return !slices.Contains(chores, b.Snapshot) })
 			if node == root || len(r.req.Shares) > 0 { // otherwise the part has its own turn
-				r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.EarlierAlarm, Share: name, Snapshot: chores[0]})
+				r.result.Notices = append(r.result.Notices, finding.Notice{Share: name, Finding: finding.EarlierAlarm{Snapshot: chores[0]}})
 			}
 		}
 		if len(bounds) == 0 {
@@ -87,7 +90,7 @@ func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share strin
 			}
 		}
 		isNested := node != root
-		var notices []restore.Notice
+		var notices []finding.Notice
 		if len(open) == 0 {
 			var err error
 			if open, notices, err = in.changeSinceReversal(ctx, live.Share, r.Now()); err != nil {
@@ -152,7 +155,7 @@ func (r *rollingBack) beforeAlarm(
 	}
 	first, earlier := lastIncident(open)
 	if earlier != "" {
-		r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.EarlierAlarm, Share: share, Snapshot: earlier})
+		r.result.Notices = append(r.result.Notices, finding.Notice{Share: share, Finding: finding.EarlierAlarm{Snapshot: earlier}})
 	}
 	which = restore.Selector{Text: first}
 	history := in.finder.HistoryOf(t.ShareUUID, in.finder.SiblingsOf(t))
@@ -160,7 +163,7 @@ func (r *rollingBack) beforeAlarm(
 		deciding := seq.Filter(alarms.own, func(b restore.Bound) bool { return b.Snapshot == root.Name })
 		r.noteEarlierStart(share, deciding)
 		if later := laterCandidate(root, history, deciding); later != "" {
-			r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.UnjudgedSnapshot, Share: share, Snapshot: later})
+			r.result.Notices = append(r.result.Notices, finding.Notice{Share: share, Finding: finding.UnjudgedSnapshot{Snapshot: later}})
 		}
 		which.PartsUntil = lastGoodMoment(root, history, open, alarms.nested)
 		return which, true, nil
@@ -184,24 +187,25 @@ func (r *rollingBack) checkOutOfReach(in rollbackPool, share string, open []rest
 	c := newer.Copy
 	place := r.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
 	if writer, _ := inv.Writer(c.Route()); writer.IsExcused() || r.req.AllowMissing {
-		r.result.Notices = append(r.result.Notices, restore.Notice{
-			Kind: restore.PinOutOfReach, Share: share, Snapshot: newer.Snapshot, Appliance: place,
-		})
+		r.result.Notices = append(r.result.Notices, finding.Notice{Share: share, Finding: finding.PinOutOfReach{
+			Snapshot: newer.Snapshot, Place: place,
+		}})
 		return nil
 	}
 	e := problem.Errorf(problem.CodePeerUnreachable,
-		"%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.", place, newer.Snapshot, share)
+		"%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.", phrase.PlaceAt(place), phrase.Snapshot(newer.Snapshot), share)
 	return restore.WithGaps(e, in.finder.GapsAt(c.ID.Holder, c.PoolName)).
-		Fact("bring that place back and repeat the command; with --allow-missing, it uses an older snapshot")
+		Fact("bring that place back and repeat the command; %s, it uses an older snapshot",
+			phrase.Option("with --allow-missing", "if you allow missing parts"))
 }
 
 // noteEarlierStart names an older snapshot if a few changes before the chosen one may be work or the start of the attack.
 func (r *rollingBack) noteEarlierStart(share string, bounds []restore.Bound) {
 	for _, b := range bounds {
 		if b.Earlier != "" {
-			r.result.Notices = append(r.result.Notices, restore.Notice{
-				Kind: restore.EarlierStart, Share: share, Snapshot: b.Earlier, Count: int(b.EarlierLost),
-			})
+			r.result.Notices = append(r.result.Notices, finding.Notice{Share: share, Finding: finding.EarlierStart{
+				Snapshot: b.Earlier, Count: int(b.EarlierLost),
+			}})
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/sharetree"
 )
 
@@ -34,7 +35,7 @@ func (r *rollingBack) planLostParts(ctx context.Context, in rollbackPool, target
 		covered = append(covered, t.Share)
 		o := r.orderOf(in, t, t.Share, restore.Selector{})
 		if _, err := o.PrepareNew(ctx); err != nil { // the state that was asked for is complete without it
-			r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.PartStaysDeleted, Share: t.Share, Problem: restore.Reason(err)})
+			r.result.Notices = append(r.result.Notices, finding.Notice{Share: t.Share, Finding: finding.PartStaysDeleted{Problem: restore.Reason(err)}})
 			continue
 		}
 		r.deleted = append(r.deleted, o)
@@ -49,7 +50,7 @@ func (r *rollingBack) recreate(ctx context.Context, o *restore.Order) revert.Cha
 		result, err = o.CreateForTask(ctx, p)
 	}
 	// Scripts read these among the warnings of the whole command.
-	namesLastCopy := func(n restore.Notice) bool { return n.Kind == restore.NoLongerCopied }
+	namesLastCopy := finding.Is[finding.NoLongerCopied]
 	r.result.Notices = append(r.result.Notices, seq.Filter(result.Notices, namesLastCopy)...)
 	result.Notices = slices.DeleteFunc(result.Notices, namesLastCopy)
 	return revert.Change{

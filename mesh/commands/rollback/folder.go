@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/revert"
@@ -18,7 +19,8 @@ func (req Request) checkFolders(targets []revert.Target) error {
 	outline := sharetree.Arrange(targets, func(t revert.Target) (pool, name string) { return t.Pool.String(), t.Share })
 	for _, folder := range seq.Filter(targets, func(t revert.Target) bool { return t.Folder != "" }) {
 		if req.BeforeAlarm {
-			return problem.Usage("--before-alarm returns whole shares. For the folder %s, choose a time with --to.", folder.Name()).
+			return problem.Usage("%s returns whole shares. For the folder %s, choose a time%s.",
+				phrase.Option("--before-alarm", "the state before an alarm"), folder.Name(), phrase.ForTerminal(" with --to")).
 				Hint(hint.SnapshotList.For(folder.Share))
 		}
 		share := outline.At(folder.Pool.String(), folder.Share)

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/commands/restore"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
 )
 
@@ -25,12 +26,12 @@ func (r *rollingBack) notePinsOfOtherHosts(tasks []inventory.Task, open []restor
 			if alarm.Kind != model.MassChange || alarm.Reversed || !slices.ContainsFunc(open, precedes) {
 				continue
 			}
-			notice := restore.Notice{
-				Kind: restore.PinOnOtherHost, Share: tasks[0].ShareName, Snapshot: alarm.Snapshot,
-				Appliance: r.Peers.NameOf(other.Share.Appliance), Task: other.Name,
-			}
-			isNoted := slices.ContainsFunc(r.result.Notices, func(n restore.Notice) bool {
-				return n.Kind == notice.Kind && n.Share == notice.Share && n.Snapshot == notice.Snapshot
+			notice := finding.Notice{Share: tasks[0].ShareName, Finding: finding.PinOnOtherHost{
+				Snapshot: alarm.Snapshot, Appliance: r.Peers.NameOf(other.Share.Appliance), Task: other.Name,
+			}}
+			isNoted := slices.ContainsFunc(r.result.Notices, func(n finding.Notice) bool {
+				pin, ok := n.Finding.(finding.PinOnOtherHost)
+				return ok && n.Share == notice.Share && pin.Snapshot == alarm.Snapshot
 			})
 			if !isNoted {
 				r.result.Notices = append(r.result.Notices, notice)

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/incident"
 )
 
@@ -160,10 +161,10 @@ func (r *rollingBack) keepIfOlder(p *revert.Plan, target revert.Target, snapshot
 	if !changes.IsOlder(incident.Share{Pool: target.PoolName, Name: target.Share}) {
 		return
 	}
-	notice := restore.Notice{Kind: restore.OlderIncident, Share: target.Share, Snapshot: snapshot}
+	older := finding.OlderIncident{Snapshot: snapshot}
 	for _, s := range changes.Latest().Shares() {
-		notice.Names = append(notice.Names, s.Address())
+		older.Latest = append(older.Latest, s.Address())
 	}
 	p.KeepSaved = true
-	r.result.Notices = append(r.result.Notices, notice)
+	r.result.Notices = append(r.result.Notices, finding.Notice{Share: target.Share, Finding: older})
 }

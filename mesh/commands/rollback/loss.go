@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 )
 
 // An attack can outlast a rollback. No guard sees the files that it destroys meanwhile, because the first snapshot
@@ -75,7 +76,7 @@ type localLoss struct {
 // further mass change, or a notice of a smaller one, or neither.
 func (in rollbackPool) changeSinceReversal(
 	ctx context.Context, live btrfs.Share, now time.Time,
-) ([]restore.Bound, []restore.Notice, error) {
+) ([]restore.Bound, []finding.Notice, error) {
 	losses, err := in.lossesSinceReversal(ctx, live)
 	if err != nil {
 		return nil, nil, err
@@ -92,9 +93,9 @@ func (in rollbackPool) changeSinceReversal(
 		return nil, nil, nil
 	}
 	if largest.lost == 0 || !model.DefaultThreshold.IsReached(total, largest.files) {
-		return nil, []restore.Notice{{
-			Kind: restore.ChangedSinceRollback, Snapshot: cmp.Or(altered.snapshot, largest.snapshot.Name), Count: int(total),
-		}}, nil
+		return nil, []finding.Notice{{Finding: finding.ChangedSinceRollback{
+			Snapshot: cmp.Or(altered.snapshot, largest.snapshot.Name), Count: int(total),
+		}}}, nil
 	}
 	first := losses[0].snapshot
 	last, later := lastBeforeLoss(losses, largest)

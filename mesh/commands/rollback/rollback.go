@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
@@ -279,7 +280,7 @@ func (r *rollingBack) orderOf(in rollbackPool, t state.Task, share string, which
 }
 
 // addUnchanged reports a share for which an earlier command has done the work.
-func (r *rollingBack) addUnchanged(in rollbackPool, live revert.BoundShare, folder string, notices ...restore.Notice) {
+func (r *rollingBack) addUnchanged(in rollbackPool, live revert.BoundShare, folder string, notices ...finding.Notice) {
 	change := revert.Change{Share: live.Name, Folder: folder, Pool: in.Name, Path: live.Path, InPlace: true, Unchanged: true}
 	if last, found := in.reversions.OfFolder(live.UUID, folder); found {
 		change = revert.DescribeRecorded(in.Pool, live.Share, last)

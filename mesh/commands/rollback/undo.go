@@ -8,11 +8,13 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
+	"btrmesh/mesh/core/finding"
 )
 
 // planUndo plans the return to the state that the last rollback of a share has pinned.
@@ -21,7 +23,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 	folder = cmp.Or(folder, last.Folder)
 	subject := path.Join(live.Name, folder)
 	if in.finder.HasOwn(live.UUID, last.FirstSaved) {
-		r.result.Notices = append(r.result.Notices, restore.Notice{Kind: restore.EarlierRollback, Share: subject, Snapshot: last.FirstSaved})
+		r.result.Notices = append(r.result.Notices, finding.Notice{Share: subject, Finding: finding.EarlierRollback{Snapshot: last.FirstSaved}})
 	}
 	switch {
 	case !found:
@@ -45,10 +47,10 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 		switch saved, exists := in.finder.OwnByLocal(previous); {
 		case part.To.IsZero():
 		case previous.IsZero():
-			p.Notices = append(p.Notices, restore.Notice{Kind: restore.PartIsNewer, Part: part.Path})
+			p.Notices = append(p.Notices, finding.Notice{Part: part.Path, Finding: finding.PartIsNewer{}})
 		case !exists:
 			return problem.Errorf(problem.CodeSnapshotNotFound, "the state of %s before the rollback, snapshot %s, has been deleted.",
-				name, last.Saved).
+				name, phrase.Snapshot(last.Saved)).
 				Hint(hint.SnapshotList.For(live.Name))
 		default:
 			step.Snapshot = saved.Snapshot
@@ -75,7 +77,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 func (in rollbackPool) refuseUndoOfTakeover(live revert.BoundShare, last model.Reversion) error {
 	e := problem.Errorf(problem.CodeSnapshotNotFound, "the last change of %s was a %s, not a rollback.", live.Name, last.Kind)
 	if !in.finder.HasOwn(live.UUID, last.Saved) {
-		return e.Fact("the state before it, snapshot %s, is no longer in this pool", last.Saved).
+		return e.Fact("the state before it, snapshot %s, is no longer in this pool", phrase.Snapshot(last.Saved)).
 			Hint(hint.SnapshotList.For(live.Name))
 	}
 	return e.Hint(step.RollBack(live.Name, last.Saved).Remark("returns to the state before it"))

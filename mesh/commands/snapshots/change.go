@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
@@ -83,8 +84,8 @@ func (svc *Service) findAmong(all []Snapshot, s Subject, list []catalog.Item, gi
 	}
 	held := chosen.Copies[0]
 	holder := svc.Peers.NameOf(held.Holder)
-	return catalog.Item{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
-		chosen.Name, s.Name, holder, held.Pool).
+	return catalog.Item{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s.",
+		phrase.Snapshot(chosen.Name), s.Name, phrase.Place(holder, held.Pool)).
 		Hint(command(held.Replica, chosen.Name).On(holder))
 }
 

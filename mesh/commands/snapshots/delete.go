@@ -27,7 +27,7 @@ type Selection struct{ Snapshot, Before string }
 func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry bool) (Change, error) {
 	isNamed := which.Snapshot != ""
 	if isNamed == (which.Before != "") {
-		return Change{}, problem.Usage("give either a snapshot or --before.")
+		return Change{}, problem.BadFlags("give either a snapshot or --before.")
 	}
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
 		selected, err := svc.selectForDeletion(ctx, s, list, which)

@@ -16,6 +16,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/contact"
@@ -413,5 +414,6 @@ func (svc *Service) choosePool(nt *newTask, all []wire.PoolInfo, given string) (
 		return "", problem.Errorf(problem.CodeNotGranted, "%s has no pool that %s may write into.", nt.target.Name, svc.Name()).
 			Hint(hint.PoolAllow.ForBlank("POOL").For(svc.Name()).On(nt.target.Name))
 	}
-	return "", problem.Usage("%s grants several pools: %s. Choose one with --pool.", nt.target.Name, strings.Join(candidates, ", "))
+	return "", problem.Usage("%s grants several pools: %s. Choose one%s.", nt.target.Name, strings.Join(candidates, ", "),
+		phrase.ForTerminal(" with --pool"))
 }

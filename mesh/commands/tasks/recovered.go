@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/effective"
@@ -134,8 +135,8 @@ func (nt *newTask) checkNoRecoveryPending(all []state.Task) error {
 			return t.Target == c.ID.Holder && t.TargetPool == c.PoolName && t.Replica() == string(c.ID.Key)
 		}
 		if nt.inherits(c) && !slices.ContainsFunc(all, writesIt) {
-			return problem.Errorf(problem.CodeTaskExists, "%s:%s has its copy from before the recovery, which no task continues yet.",
-				nt.target.Name, c.PoolName).
+			return problem.Errorf(problem.CodeTaskExists, "%s has its copy from before the recovery, which no task continues yet.",
+				phrase.Place(nt.target.Name, c.PoolName)).
 				Hint(step.Recover())
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
@@ -81,15 +82,15 @@ func (svc *Service) Answer(ctx context.Context, peer certs.ID, which places.Sele
 func failureReport(r inventory.Replica, err error) Report {
 	e := problem.AsError(err)
 	report := Report{
-		Ended: true, Failure: wire.Clip(e.Msg, maxFactBytes), Facts: clipFacts(e.Facts), Damaged: e.Code == problem.CodeReplicaDamaged,
+		Ended: true, Failure: wire.Clip(e.Msg.String(), maxFactBytes), Facts: clipFacts(e.Facts), Damaged: e.Code == problem.CodeReplicaDamaged,
 	}
 	report.SourceDamaged = report.Damaged && r.IsSourceDamaged() && !r.Record.Damaged
 	return report
 }
 
-func clipFacts(facts []string) (clipped []string) {
+func clipFacts(facts []phrase.Text) (clipped []string) {
 	for _, fact := range facts[:min(len(facts), maxFacts)] {
-		clipped = append(clipped, shell.Plain(wire.Clip(fact, maxFactBytes)))
+		clipped = append(clipped, shell.Plain(wire.Clip(fact.String(), maxFactBytes)))
 	}
 	return clipped
 }
@@ -168,7 +169,7 @@ func (svc *Service) resultOf(t inventory.Task, report Report) (*Result, error) {
 		code = problem.CodeReplicaDamaged
 	}
 	e := problem.Errorf(code, "%s reports: %s", holder, shell.Plain(wire.Clip(report.Failure, maxFactBytes)))
-	e.Facts = clipFacts(report.Facts)
+	e.Facts = phrase.Each(clipFacts(phrase.Each(report.Facts)))
 	replica, isReported := svc.Inventory.Current().Copy(t.Route())
 	switch {
 	case !report.Damaged || !isReported:

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/restore"
@@ -196,8 +197,8 @@ func endsTree(err error) bool {
 // naming returns a copy of err whose message names a replica.
 func naming(err error, address string) *problem.Error {
 	e := *problem.AsError(err)
-	if !strings.Contains(e.Msg, address) {
-		e.Msg = address + ": " + e.Msg
+	if !strings.Contains(e.Msg.String(), address) {
+		e.Msg = phrase.Sprintf("%s: %s", address, e.Msg)
 	}
 	return &e
 }

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/operation"
@@ -49,7 +50,7 @@ func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *o
 		err = v.WriteStream(ctx, io.Discard, vaultpool.Download{Snapshot: newest.Local})
 	}
 	if vaultpool.IsDamage(err) { // the check that this has started marks the snapshots
-		return result, problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: vault %s has lost some of its data.", r.Address, v.Name()).
+		return result, problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: vault %s has lost some of its data.", phrase.Replica(r.Address), v.Name()).
 			Fact("%s", err).Hint(hint.VaultCheck.For(v.Name()))
 	}
 	if err != nil {
@@ -93,7 +94,7 @@ func (svc *Service) withOriginal(ctx context.Context, r inventory.Replica, use f
 			return use(pool, held[i])
 		}
 	}
-	return problem.Errorf(problem.CodeNoCommonSnapshot, "this appliance no longer has the snapshot of %s to compare.", r.Address)
+	return problem.Errorf(problem.CodeNoCommonSnapshot, "this appliance no longer has the snapshot of %s to compare.", phrase.Replica(r.Address))
 }
 
 func differencesOf(found backup.Differences) []digest.Difference {

@@ -5,7 +5,6 @@ package verify
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -100,7 +100,7 @@ func (svc *Service) Running(r inventory.Replica) *operation.Handle[*Result] {
 
 func jobFor(r inventory.Replica, m mode) operation.Job {
 	j := operation.Job{
-		Kind: "verify", Subject: r.Address, Description: "the verification of " + r.Address,
+		Kind: "verify", Subject: r.Address, Description: phrase.Sprintf("the verification of %s", phrase.Replica(r.Address)).String(),
 		CancelHint: hint.Verify.For(r.Address).Switch("--cancel"),
 	}
 	switch m {
@@ -109,9 +109,9 @@ func jobFor(r inventory.Replica, m mode) operation.Job {
 		j.Options = m // a scheduled verification downloads nothing
 	case repairContent:
 		j.Kind = "repair"
-		j.Description = "the repair of " + r.Address
+		j.Description = phrase.Sprintf("the repair of %s", phrase.Replica(r.Address)).String()
 	case testRestore, testDownloaded:
-		j.Description = "the test restore of " + r.Address
+		j.Description = phrase.Sprintf("the test restore of %s", phrase.Replica(r.Address)).String()
 	}
 	return j
 }
@@ -124,7 +124,7 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 		found = found && damaged.Code == problem.CodeReplicaDamaged
 		switch {
 		case found:
-			event.ReplicaDamaged(r.Address, r.Pool.Name, damaged.Msg).Publish(svc.Log)
+			event.ReplicaDamaged(r.Address, r.Pool.Name, damaged.Msg.String()).Publish(svc.Log)
 			// Not part of the event, which read-only users can see.
 			svc.Log.Warn("files that differ", "replica", r.Address, "found", damaged.Facts)
 		case err == nil:
@@ -152,7 +152,7 @@ func Quick(r inventory.Replica) (*Result, error) {
 // knownDamage returns the error for a snapshot that an earlier verification has marked.
 func knownDamage(r inventory.Replica, s model.Snapshot) error {
 	e := problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: an earlier verification found differences that affect snapshot %s.",
-		r.Address, s.Name)
+		phrase.Replica(r.Address), phrase.Snapshot(s.Name))
 	if s.Problem != "" {
 		e = e.Fact("%s", s.Problem)
 	}
@@ -355,7 +355,8 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 	newest := r.Newest()
 	writer, _ := svc.Inventory.Current().Writer(r.Route())
 	isRelayed := writer.Kind == lifecycle.Relay
-	var found, fault []string
+	var found []string
+	var fault []phrase.Text
 	var hints, fileHints hint.List
 	at := map[digest.What]bool{}
 	for i, d := range all {
@@ -375,15 +376,15 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 		hints = append(hints, hint.ReplicaRepair.For(r.Address))
 	}
 	if at[digest.DamagedHere] {
-		fault = append(fault, fmt.Sprintf("the replica is damaged in pool %s on %s", r.Pool.Name, svc.Peers.NameOf(svc.Me)))
+		fault = append(fault, phrase.Sprintf("the replica is damaged in %s on %s", phrase.Pool(r.Pool.Name), svc.Peers.NameOf(svc.Me)))
 		hints = append(hints, hint.Shell("sudo btrfs scrub start %s", r.Pool.Path))
 	}
 	switch {
 	case at[digest.DamagedThere] && isRelayed:
-		fault = append(fault, "the replica that "+r.From+" relays is damaged on its disks")
+		fault = append(fault, phrase.Sprintf("the replica that %s relays is damaged on its disks", r.From))
 		hints = append(hints, hint.ReplicaRepair.For(writer.ShareName).On(r.From))
 	case at[digest.DamagedThere]:
-		fault = append(fault, "the source is damaged on the disks of "+newest.SourceName)
+		fault = append(fault, phrase.Sprintf("the source is damaged on the disks of %s", newest.SourceName))
 		hints = append(hints, hint.Restore.For(newest.Task).With("--as", r.Share+"-restored").On(r.From))
 	default: // a full run cannot read a damaged source
 		hints = append(hints, fullRunHint(r))

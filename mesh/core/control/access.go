@@ -6,11 +6,11 @@ import (
 	"os"
 	"os/user"
 	"slices"
-	"strings"
 	"syscall"
 
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/caller"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -112,7 +112,7 @@ func withoutFileNames(e *problem.Error) *problem.Error {
 	}
 	if e.Args["found"] == "" { // its facts list the files that an earlier verification has marked
 		redacted := *e
-		redacted.Facts = []string{hidden}
+		redacted.Facts = []phrase.Text{hidden}
 		return &redacted
 	}
 	args := maps.Clone(e.Args)
@@ -124,7 +124,7 @@ func withoutFileNames(e *problem.Error) *problem.Error {
 func (r Run) WithFileNames(ctx context.Context) Run {
 	if r.ErrorWithFileNames != nil && AccessOf(ctx) >= Change {
 		r.Error = r.ErrorWithFileNames
-		r.Reason = strings.TrimSuffix(r.Error.Msg, ".")
+		r.Reason = r.Error.Msg.Clause()
 	}
 	return r
 }

@@ -4,22 +4,24 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
+	"btrmesh/mesh/core/warncode"
 )
 
 // Cause is one problem together with everything that it affects. It stands for one or more warnings.
 type Cause struct {
-	Code         string    `json:"code"`                   // of its main warning, such as appliance.offline
-	Subject      string    `json:"subject,omitempty"`      // the appliance, pool or other object at fault
-	Level        string    `json:"level"`                  // the worst level of its warnings: Note, Degraded or Critical
-	Since        time.Time `json:"since,omitzero"`         // when this appliance noticed it
-	Text         string    `json:"text"`                   // names at most a few of the shares
-	Shares       []string  `json:"shares,omitempty"`       // the names of all affected shares and nested subvolumes, sorted
-	Hints        hint.List `json:"hints,omitempty"`        // without duplicates
-	CanWait      bool      `json:"can_wait,omitempty"`     // true of all its warnings
-	Urgent       bool      `json:"urgent,omitempty"`       // it alerts at once, whatever its level
-	Expected     bool      `json:"expected,omitempty"`     // first copies are progressing; it sends no alert
-	SnoozedUntil time.Time `json:"snoozed_until,omitzero"` // it sends no alert before this time
-	Alarms       []Alarm   `json:"alarms,omitempty"`       // of a mass change
+	Code         string      `json:"code"`                   // of its main warning, such as appliance.offline
+	Subject      string      `json:"subject,omitempty"`      // the appliance, pool or other object at fault
+	Level        string      `json:"level"`                  // the worst level of its warnings: Note, Degraded or Critical
+	Since        time.Time   `json:"since,omitzero"`         // when this appliance noticed it
+	Text         phrase.Text `json:"text"`                   // names at most a few of the shares
+	Shares       []string    `json:"shares,omitempty"`       // the names of all affected shares and nested subvolumes, sorted
+	Hints        hint.List   `json:"hints,omitempty"`        // without duplicates
+	CanWait      bool        `json:"can_wait,omitempty"`     // true of all its warnings
+	Urgent       bool        `json:"urgent,omitempty"`       // it alerts at once, whatever its level
+	Expected     bool        `json:"expected,omitempty"`     // first copies are progressing; it sends no alert
+	SnoozedUntil time.Time   `json:"snoozed_until,omitzero"` // it sends no alert before this time
+	Alarms       []Alarm     `json:"alarms,omitempty"`       // of a mass change
 
 	// These are known only inside the daemon.
 	ID       CauseID             `json:"-"`
@@ -27,12 +29,8 @@ type Cause struct {
 	Around   map[string][]string `json:"-"` // see Scope
 }
 
-// NoteHookFailed is the code of the notice about a failed after-snapshot hook. An application may still be stopped, so it
-// needs attention like a warning. Its level is Note because the copies are unharmed, and `status --check` judges those.
-const NoteHookFailed = "hook.failed"
-
 // NeedsAttention reports whether c is a problem rather than a piece of information.
-func (c Cause) NeedsAttention() bool { return c.Level != Note || c.Code == NoteHookFailed }
+func (c Cause) NeedsAttention() bool { return c.Level != Note || c.Code == warncode.HookFailed }
 
 // Alarm is a mass change in one share, as one appliance has detected it.
 type Alarm struct {
@@ -76,7 +74,7 @@ type Scope struct {
 	Appliances []string // that it is about; empty for this appliance
 
 	// These replace Text and Hints in a cause with several warnings or shares, unless they are empty.
-	Summary     string // names no share and has no full stop
+	Summary     phrase.Text // names no share and has no full stop
 	CommonHints hint.List
 
 	Alarm       *Alarm  // of a mass change

@@ -3,6 +3,8 @@ package control
 import (
 	"cmp"
 	"slices"
+
+	"btrmesh/internal/phrase"
 )
 
 // CopyState is the state of one share in one place. Only package health derives it.
@@ -101,9 +103,9 @@ func (r CopyReason) IsOfHolder() bool {
 
 // CopyHealth is the state of a copy with its reason. It is zero for a task that makes no copy.
 type CopyHealth struct {
-	State  CopyState  `json:"state"`
-	Reason CopyReason `json:"reason,omitempty"`
-	Text   string     `json:"text,omitempty"` // explains State without repeating it
+	State  CopyState   `json:"state"`
+	Reason CopyReason  `json:"reason,omitempty"`
+	Text   phrase.Text `json:"text,omitempty"` // explains State without repeating it
 }
 
 // Worse returns the worse of h and other, or h if they have the same state.

@@ -59,7 +59,7 @@ type Acknowledged struct {
 	Shares    []string         `json:"shares,omitempty"`    // each share of Changes and Accepted once, sorted
 	Accepted  []string         `json:"accepted,omitempty"`  // local shares whose alarms elsewhere no longer cause a warning here
 	Elsewhere []string         `json:"elsewhere,omitempty"` // the appliances that have alarms of their own about the shares
-	Undecided []string         `json:"undecided,omitempty"` // a hint for each share whose alarm ends only if the share is named
+	Undecided hint.List        `json:"undecided,omitempty"` // a hint for each share whose alarm ends only if the share is named
 	Plan      *Plan            `json:"plan,omitempty"`
 
 	Parts []string `json:"parts,omitempty"` // those of Shares that are nested in another

@@ -1,13 +1,14 @@
 package control
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/mesh/core/warncode"
 )
 
 // Reason says why an appliance was removed.
@@ -90,7 +91,7 @@ type RemovalPreview struct {
 
 // Condition returns a warning with the commands that resolve h.
 func (h HeldRemoval) Condition() Condition {
-	w := Condition{Code: "removal.held", Subject: h.By, Level: Degraded, Text: fmt.Sprintf(
+	w := Condition{Code: warncode.RemovalHeld, Subject: h.By, Level: Degraded, Text: phrase.Sprintf(
 		"%s wants to remove %d of %s: %s. The removal is on hold until you decide.",
 		h.By, len(h.Subjects), quantity.Count(h.Members, "appliance"), strings.Join(h.Subjects, ", "))}
 	for _, name := range h.Subjects[:min(len(h.Subjects), 4)] { // keep the list of hints short
@@ -114,7 +115,7 @@ func (d Duplicate) Condition() Condition {
 	if d.Self {
 		e := problem.Fail(problem.CodeClonedIdentity, "here", d.Appliance, "addresses", d.Addresses)
 		return Condition{
-			Code: "appliance.duplicate", Subject: d.Appliance, Level: Critical,
+			Code: warncode.ApplianceDuplicate, Subject: d.Appliance, Level: Critical,
 			Text: e.Msg + " To fix this, " + e.Facts[0] + ".", Hints: e.Hints,
 		}
 	}
@@ -123,7 +124,7 @@ func (d Duplicate) Condition() Condition {
 		text += " (" + strings.Join(d.Addresses, ", ") + ")"
 	}
 	return Condition{
-		Code: "appliance.duplicate", Subject: d.Appliance, Level: Degraded, Text: text + ".",
+		Code: warncode.ApplianceDuplicate, Subject: d.Appliance, Level: Degraded, Text: phrase.Sprintf("%s.", text),
 		Hints: hint.List{hint.Status.On(d.Appliance)},
 	}
 }

@@ -67,7 +67,7 @@ type ShareOperation struct {
 	Operation
 	Peer     string        `json:"peer,omitempty"` // the other appliance
 	Shares   []ShareChange `json:"shares,omitempty"`
-	Warnings []string      `json:"warnings,omitempty"`
+	Warnings hint.List     `json:"warnings,omitempty"`
 	Next     hint.List     `json:"next,omitempty"`    // commands that may follow
 	Offered  []string      `json:"offered,omitempty"` // small shares that a rollback with BeforeAlarm includes only by name
 
@@ -94,7 +94,7 @@ type ShareChange struct {
 	SavedUntil time.Time    `json:"saved_until,omitzero"` // zero if that pin does not expire
 
 	Targets  []string       `json:"targets,omitempty"` // where a failover or failback replicates it
-	Warnings []string       `json:"warnings,omitempty"`
+	Warnings hint.List      `json:"warnings,omitempty"`
 	Error    *problem.Error `json:"error,omitempty"`
 }
 

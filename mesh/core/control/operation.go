@@ -29,7 +29,7 @@ type Operation struct {
 	// Attached means that the operation ends if its client disconnects. Others continue in the background.
 	Attached bool `json:"attached,omitempty"`
 	// WarningList has the warnings that Warning joins. Only restores, their tests and recoveries set it.
-	WarningList []string  `json:"warning_list,omitempty"`
+	WarningList hint.List `json:"warning_list,omitempty"`
 	Next        hint.List `json:"next,omitempty"`
 	// ReplicationWaits is set at the end of a recovery if a place of its shares cannot be written. A warning names it.
 	ReplicationWaits bool `json:"replication_waits,omitempty"`

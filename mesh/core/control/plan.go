@@ -1,8 +1,8 @@
 package control
 
 import (
-	"fmt"
-
+	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -28,13 +28,13 @@ func (d Dry) Would(format string, args ...any) *Plan {
 	if !d.DryRun {
 		return nil
 	}
-	return &Plan{Would: fmt.Sprintf(format, args...)}
+	return &Plan{Would: phrase.Sprintf(format, args...)}
 }
 
 // Plan is the result of a dry run and takes precedence over the rest of the response. Refused holds the error
 // that the real command would return.
 type Plan struct {
-	Would   string          `json:"would"` // continues "Would …": "add task photos-nas-b"
+	Would   phrase.Text     `json:"would"` // continues "Would …": "add task photos-nas-b"
 	Task    *TaskPreview    `json:"task,omitempty"`
 	Removal *RemovalPreview `json:"removal,omitempty"`
 	Facts   []Fact          `json:"facts,omitempty"`
@@ -44,8 +44,14 @@ type Plan struct {
 
 // Fact is a named line of a plan.
 type Fact struct {
-	Name string `json:"name"`
-	Text string `json:"text"`
+	Name string      `json:"name"`
+	Text phrase.Text `json:"text"`
+	Hint *hint.Hint  `json:"-"` // if Text is one
+}
+
+// HintFact returns a fact that a page shows as a button.
+func HintFact(name string, h hint.Hint) Fact {
+	return Fact{Name: name, Text: phrase.Of(h.String()), Hint: &h}
 }
 
 // Action is one step of a plan.

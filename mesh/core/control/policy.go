@@ -2,6 +2,7 @@ package control
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/state/task"
 )
 
@@ -34,13 +35,13 @@ func (p Policy) WantedCopies() int64 {
 
 // PolicyShare is a share that a policy selects.
 type PolicyShare struct {
-	Share    string    `json:"share"`
-	Pool     string    `json:"pool"`
-	Copies   int64     `json:"copies"`             // confirmed and current
-	Away     int64     `json:"away,omitempty"`     // further copies whose places are away as planned
-	Targets  []string  `json:"targets"`            // APPLIANCE:POOL
-	Shortage string    `json:"shortage,omitempty"` // why it has too few targets
-	Hint     hint.Hint `json:"hint,omitzero"`
+	Share    string      `json:"share"`
+	Pool     string      `json:"pool"`
+	Copies   int64       `json:"copies"`             // confirmed and current
+	Away     int64       `json:"away,omitempty"`     // further copies whose places are away as planned
+	Targets  []string    `json:"targets"`            // APPLIANCE:POOL
+	Shortage phrase.Text `json:"shortage,omitempty"` // why it has too few targets
+	Hint     hint.Hint   `json:"hint,omitzero"`
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
 }
@@ -216,9 +217,9 @@ type Apply struct {
 
 // Applied is the response to Apply.
 type Applied struct {
-	Changed  bool     `json:"changed"`
-	Changes  []Fact   `json:"changes"`
-	Warnings []string `json:"warnings,omitempty"`
+	Changed  bool          `json:"changed"`
+	Changes  []Fact        `json:"changes"`
+	Warnings []phrase.Text `json:"warnings,omitempty"`
 
 	Placed  []Placement    `json:"placed,omitempty"` // the copies that policies add
 	History *HistoryChange `json:"history,omitempty"`

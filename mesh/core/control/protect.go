@@ -1,5 +1,7 @@
 package control
 
+import "btrmesh/internal/phrase"
+
 // Protect creates or extends a policy. Without Names and Shares it selects all shares. A new policy keeps one
 // copy every 5 minutes unless the request says otherwise, and an existing one keeps every setting that is omitted.
 // Name is optional: the daemon chooses a policy whose targets stay the same.
@@ -29,19 +31,16 @@ type Protected struct {
 	// OtherTasks lists the tasks that supply copies but keep their own settings, because the policy does not own them.
 	OtherTasks []string `json:"other_tasks,omitempty"`
 	// Uncopied describes, in sentences, the data on the appliance that no task can copy.
-	Uncopied []string `json:"uncopied,omitempty"`
+	Uncopied []phrase.Text `json:"uncopied,omitempty"`
 	// UnconfirmedVaults lists the targets that do not count until their keys have been entered.
 	UnconfirmedVaults []string `json:"unconfirmed_vaults,omitempty"`
 	// Vaults lists the vaults on the disks in To that are new or unconfirmed. Except in a dry run, each has its sheet.
 	Vaults []VaultChange `json:"vaults,omitempty"`
 	// OtherCopies describes, in sentences, the copies of other appliances on the disks in To, and other disks with their names.
-	OtherCopies []string `json:"other_copies,omitempty"`
+	OtherCopies []phrase.Text `json:"other_copies,omitempty"`
 	// HistorySeconds is how far back each copy will reach if every run finds a change, up to 100 years.
 	HistorySeconds *float64 `json:"history_seconds,omitempty"`
 }
-
-// NoteNoPool is the code of the notice that an appliance has no pool. Its hints come before any Destination.
-const NoteNoPool = "pool.none"
 
 // DestinationKind says what a Destination is.
 type DestinationKind string

@@ -6,22 +6,23 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Protection says how well one share of the mesh is protected.
 type Protection struct {
-	Appliance    string     `json:"appliance"` // the source
-	Pool         string     `json:"pool,omitempty"`
-	Share        string     `json:"share"`
-	ShareUUID    btrfs.UUID `json:"share_uuid,omitzero"`
-	State        string     `json:"state"`            // ShareSafe, ShareAway, or a word for the problem, such as "late" or "no_copy"
-	Level        string     `json:"level,omitempty"`  // Degraded or Critical; empty if the share is safe or away
-	Reason       string     `json:"reason,omitempty"` // a sentence
-	IntactCopies int64      `json:"intact_copies"`
-	Copies       []Copy     `json:"copies"`
-	Lacking      []Copy     `json:"lacking,omitempty"`   // the places of its tasks that have no copy of it on another disk
-	Omits        []string   `json:"omits,omitempty"`     // nested subvolumes that no copy contains, at most 100
-	Uncovered    []string   `json:"uncovered,omitempty"` // paths at which clients see files that no copy contains, at most 100
+	Appliance    string      `json:"appliance"` // the source
+	Pool         string      `json:"pool,omitempty"`
+	Share        string      `json:"share"`
+	ShareUUID    btrfs.UUID  `json:"share_uuid,omitzero"`
+	State        string      `json:"state"`            // ShareSafe, ShareAway, or a word for the problem, such as "late" or "no_copy"
+	Level        string      `json:"level,omitempty"`  // Degraded or Critical; empty if the share is safe or away
+	Reason       phrase.Text `json:"reason,omitempty"` // a sentence
+	IntactCopies int64       `json:"intact_copies"`
+	Copies       []Copy      `json:"copies"`
+	Lacking      []Copy      `json:"lacking,omitempty"`   // the places of its tasks that have no copy of it on another disk
+	Omits        []string    `json:"omits,omitempty"`     // nested subvolumes that no copy contains, at most 100
+	Uncovered    []string    `json:"uncovered,omitempty"` // paths at which clients see files that no copy contains, at most 100
 
 	Hints hint.List `json:"hints,omitempty"` // resume a paused share
 

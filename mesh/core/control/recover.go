@@ -3,6 +3,8 @@ package control
 import (
 	"time"
 
+	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -59,10 +61,10 @@ type RecoveryTest struct {
 
 // TestedPlace is the result of recovering from one place alone.
 type TestedPlace struct {
-	Place    string       `json:"place"` // APPLIANCE:POOL
-	Restore  *RestorePlan `json:"restore_plan,omitempty"`
-	Warnings []string     `json:"warnings,omitempty"`
-	Failures []string     `json:"failures,omitempty"` // none if it has passed
+	Place    string        `json:"place"` // APPLIANCE:POOL
+	Restore  *RestorePlan  `json:"restore_plan,omitempty"`
+	Warnings hint.List     `json:"warnings,omitempty"`
+	Failures []phrase.Text `json:"failures,omitempty"` // none if it has passed
 }
 
 // LastRecoveryTest says when a place last passed a rehearsed recovery of all its shares.
@@ -83,7 +85,7 @@ type AdoptedDisk struct {
 type RecoveryPlan struct {
 	Shares   []RecoveredShare `json:"shares"`
 	Policies []string         `json:"policies,omitempty"`
-	Warnings []string         `json:"warnings,omitempty"`
+	Warnings hint.List        `json:"warnings,omitempty"`
 
 	PolicyRules []Policy          `json:"policy_rules,omitempty"` // the Policies, as they will be stored
 	Gaps        []problem.Silence `json:"gaps,omitempty"`         // places that were not searched; the recovery then ends with an error
@@ -110,13 +112,13 @@ type NewerSnapshot struct {
 
 // RecoveredShare is one share of a RecoveryPlan.
 type RecoveredShare struct {
-	Share         string    `json:"share"`
-	Pool          string    `json:"pool"`
-	From          string    `json:"from,omitempty"` // APPLIANCE:POOL; empty if the share is already here
-	TakenAt       time.Time `json:"taken_at"`
-	EstimateBytes int64     `json:"estimate_bytes"`
-	Tasks         []string  `json:"tasks"`
-	Problem       string    `json:"problem,omitempty"` // why it cannot be recovered
+	Share         string      `json:"share"`
+	Pool          string      `json:"pool"`
+	From          string      `json:"from,omitempty"` // APPLIANCE:POOL; empty if the share is already here
+	TakenAt       time.Time   `json:"taken_at"`
+	EstimateBytes int64       `json:"estimate_bytes"`
+	Tasks         []string    `json:"tasks"`
+	Problem       phrase.Text `json:"problem,omitempty"` // why it cannot be recovered
 
 	Newer []NewerSnapshot `json:"newer,omitempty"`
 

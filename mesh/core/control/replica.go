@@ -5,30 +5,31 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 )
 
 // Replica describes a replica stored on this appliance.
 type Replica struct {
-	Name           string     `json:"replica"`           // SHARE@SOURCE
-	Address        string     `json:"address,omitempty"` // Name, or a longer form if several replicas have that name
-	Task           string     `json:"task,omitempty"`
-	Source         string     `json:"source"`
-	Share          string     `json:"share"`
-	Pool           string     `json:"pool"`
-	EverySeconds   int64      `json:"every_seconds,omitempty"`
-	KeepTarget     string     `json:"keep_target,omitempty"` // the retention policy that the source set
-	LastReceivedAt time.Time  `json:"last_received_at,omitzero"`
-	VerifiedAt     time.Time  `json:"verified_at,omitzero"` // when it was last compared with its source
-	RestoredAt     time.Time  `json:"restored_at,omitzero"` // when a restore was last tried
-	LagSeconds     *float64   `json:"lag_seconds,omitempty"`
-	Health         CopyHealth `json:"health,omitzero"`
-	State          State      `json:"state"`
-	Reason         string     `json:"reason,omitempty"`
-	PromotedAs     string     `json:"promoted_as,omitempty"` // the share here that it became
-	Path           string     `json:"path,omitempty"`
-	Snapshots      *int64     `json:"snapshots,omitempty"`
-	EstimatedBytes int64      `json:"estimated_bytes,omitempty"` // space of all snapshots together
-	Progress       *Run       `json:"progress,omitempty"`        // the active run
+	Name           string      `json:"replica"`           // SHARE@SOURCE
+	Address        string      `json:"address,omitempty"` // Name, or a longer form if several replicas have that name
+	Task           string      `json:"task,omitempty"`
+	Source         string      `json:"source"`
+	Share          string      `json:"share"`
+	Pool           string      `json:"pool"`
+	EverySeconds   int64       `json:"every_seconds,omitempty"`
+	KeepTarget     string      `json:"keep_target,omitempty"` // the retention policy that the source set
+	LastReceivedAt time.Time   `json:"last_received_at,omitzero"`
+	VerifiedAt     time.Time   `json:"verified_at,omitzero"` // when it was last compared with its source
+	RestoredAt     time.Time   `json:"restored_at,omitzero"` // when a restore was last tried
+	LagSeconds     *float64    `json:"lag_seconds,omitempty"`
+	Health         CopyHealth  `json:"health,omitzero"`
+	State          State       `json:"state"`
+	Reason         phrase.Text `json:"reason,omitempty"`
+	PromotedAs     string      `json:"promoted_as,omitempty"` // the share here that it became
+	Path           string      `json:"path,omitempty"`
+	Snapshots      *int64      `json:"snapshots,omitempty"`
+	EstimatedBytes int64       `json:"estimated_bytes,omitempty"` // space of all snapshots together
+	Progress       *Run        `json:"progress,omitempty"`        // the active run
 
 	Relayed    bool `json:"relayed,omitempty"`    // its source forwards a replica
 	Unverified bool `json:"unverified,omitempty"` // as in Copy

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/state/task"
@@ -52,7 +53,7 @@ type Run struct {
 	LimitBytesPerSecond *int64         `json:"limit_bytes_per_second,omitempty"` // lowest applicable limit; nil: unlimited
 	AtLimit             bool           `json:"at_limit,omitempty"`               // the limit is the bottleneck
 	Result              Result         `json:"result"`
-	Reason              string         `json:"reason,omitempty"`     // why it did not succeed, or what it waits for, in a few words
+	Reason              phrase.Text    `json:"reason,omitempty"`     // why it did not succeed, or what it waits for, in a few words
 	Error               *problem.Error `json:"error,omitempty"`      // the full error, with hints
 	MadeUpBy            uint64         `json:"made_up_by,omitempty"` // later run that brought the replica up to date
 	Skipped             bool           `json:"skipped,omitempty"`    // it failed on an earlier snapshot; the next run sends the current state
@@ -148,5 +149,5 @@ func RunError(r Run) *problem.Error {
 	case r.Error != nil:
 		return r.Error
 	}
-	return fail.RunFailed(r.Task, r.Number, cmp.Or(r.Reason, string(r.Result)))
+	return fail.RunFailed(r.Task, r.Number, cmp.Or(r.Reason, phrase.Of(string(r.Result))))
 }

@@ -114,7 +114,7 @@ func TestServer_DecodesPathBodyAndDryRun(t *testing.T) {
 		})
 	})
 	a, err := control.Call(t.Context(), c, control.RoutePoolAllow, want)
-	if err != nil || !a.DryRun || a.Value.Plan.Would != "allow" {
+	if err != nil || !a.DryRun || a.Value.Plan.Would.String() != "allow" {
 		t.Errorf("answer is %s, %v", a.Raw, err)
 	}
 }
@@ -164,7 +164,7 @@ func TestClient_ReceivesCompleteError(t *testing.T) {
 		t.Error(diff)
 	}
 	_, err = control.Call(t.Context(), c, control.RouteTask, control.TaskRequest{Task: "x"})
-	if e := wantCode(t, err, problem.CodeInternal); e.Msg != "disk on fire." || e.Exit != 1 {
+	if e := wantCode(t, err, problem.CodeInternal); e.Msg.String() != "disk on fire." || e.Exit != 1 {
 		t.Errorf("error is %+v", e)
 	}
 }
@@ -251,7 +251,7 @@ func TestClient_Timeout(t *testing.T) {
 	}
 	defer closeAll(t, l)
 	_, err = control.Call(t.Context(), control.NewClient(socket, 30*time.Millisecond), control.RouteVersion, control.None{})
-	if e := wantCode(t, err, problem.CodeTimeout); e.Msg != "the daemon did not answer within 30ms." || e.Exit != 124 {
+	if e := wantCode(t, err, problem.CodeTimeout); e.Msg.String() != "the daemon did not answer within 30ms." || e.Exit != 124 {
 		t.Errorf("error is %+v", e)
 	}
 }
@@ -261,7 +261,7 @@ func TestClient_MissingDaemon(t *testing.T) {
 	_, err := control.Call(t.Context(), control.NewClient(socket, time.Minute), control.RouteVersion, control.None{})
 	e := wantCode(t, err, problem.CodeDaemonUnreachable)
 	want := "cannot reach the daemon at " + socket + ": no such file. It does not appear to be running."
-	if e.Msg != want || e.Exit != 3 {
+	if e.Msg.String() != want || e.Exit != 3 {
 		t.Errorf("message is %q, want %q", e.Msg, want)
 	}
 }

@@ -70,13 +70,13 @@ func TestMeshTask_IncludesAppliance(t *testing.T) {
 
 func TestDuplicate_CriticalOnlyForSelf(t *testing.T) {
 	mine := control.Duplicate{Appliance: "nas-a", Self: true, Addresses: []string{"10.0.0.9:7945"}}.Condition()
-	if mine.Level != control.Critical || !strings.Contains(mine.Text, "To fix this, stop btrmesh on the clone") ||
+	if mine.Level != control.Critical || !strings.Contains(mine.Text.String(), "To fix this, stop btrmesh on the clone") ||
 		len(mine.Hints) != 1 {
 		t.Errorf("of this one: %+v", mine)
 	}
 	other := control.Duplicate{Appliance: "nas-b", Addresses: []string{"10.0.0.8:7945", "10.0.0.9:7945"}}.Condition()
 	want := "the key of nas-b is used by two machines (10.0.0.8:7945, 10.0.0.9:7945)."
-	if other.Level != control.Degraded || other.Text != want {
+	if other.Level != control.Degraded || other.Text.String() != want {
 		t.Errorf("of another: %+v", other)
 	}
 }

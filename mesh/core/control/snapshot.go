@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // Snapshot is one state of a share, with the places that keep it.
@@ -26,14 +27,14 @@ type Changes struct {
 
 // SnapshotCopy is a snapshot in one pool.
 type SnapshotCopy struct {
-	Appliance string   `json:"appliance"`
-	Self      bool     `json:"self,omitempty"` // it is on this appliance
-	Pool      string   `json:"pool"`
-	Replica   string   `json:"replica,omitempty"` // empty on the source
-	KeptBy    []string `json:"kept_by,omitempty"` // empty if retention is about to delete it
-	Pins      []Pin    `json:"pins,omitempty"`
-	Problem   string   `json:"problem,omitempty"` // how it is damaged or modified
-	Alarm     string   `json:"alarm,omitempty"`   // "mass_change" or "abandoned_branch" until it is acknowledged
+	Appliance string      `json:"appliance"`
+	Self      bool        `json:"self,omitempty"` // it is on this appliance
+	Pool      string      `json:"pool"`
+	Replica   string      `json:"replica,omitempty"` // empty on the source
+	KeptBy    []string    `json:"kept_by,omitempty"` // empty if retention is about to delete it
+	Pins      []Pin       `json:"pins,omitempty"`
+	Problem   phrase.Text `json:"problem,omitempty"` // how it is damaged or modified
+	Alarm     string      `json:"alarm,omitempty"`   // "mass_change" or "abandoned_branch" until it is acknowledged
 
 	// Only the list of a replica in a local pool has these. The size needs quotas.
 	Path            string `json:"path,omitempty"`
@@ -118,15 +119,15 @@ type DeleteSnapshots struct {
 
 // SnapshotChange is the response to a request that creates, pins, unpins or deletes snapshots.
 type SnapshotChange struct {
-	Share     string    `json:"share"`
-	Appliance string    `json:"appliance"`
-	Snapshots []string  `json:"snapshots"`
-	Unchanged bool      `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
-	Pin       *Pin      `json:"pin,omitempty"`
-	Warnings  []string  `json:"warnings,omitempty"`
-	Hints     hint.List `json:"hints,omitempty"` // commands that pin or unpin the snapshot on the targets too
-	Plan      *Plan     `json:"plan,omitempty"`
-	PinnedIn  []string  `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
+	Share     string        `json:"share"`
+	Appliance string        `json:"appliance"`
+	Snapshots []string      `json:"snapshots"`
+	Unchanged bool          `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
+	Pin       *Pin          `json:"pin,omitempty"`
+	Warnings  []phrase.Text `json:"warnings,omitempty"`
+	Hints     hint.List     `json:"hints,omitempty"` // commands that pin or unpin the snapshot on the targets too
+	Plan      *Plan         `json:"plan,omitempty"`
+	PinnedIn  []string      `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
 
 	History *HistoryChange `json:"history,omitempty"` // of a deletion
 }

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/core/warncode"
 )
 
 // Status is the overview of an appliance and of its mesh.
@@ -76,21 +78,21 @@ func (s Status) Exit() int {
 
 // The levels of a condition.
 const (
-	Note     = "note"     // informational
-	Degraded = "degraded" // late, offline, service off
-	Critical = "critical" // lag above 3 intervals, refused, no space
+	Note     = warncode.Note     // informational
+	Degraded = warncode.Degraded // late, offline, service off
+	Critical = warncode.Critical // lag above 3 intervals, refused, no space
 )
 
 // Condition is an ongoing problem with one object, such as a task or a pool. A Cause groups conditions.
 type Condition struct {
-	Code    string    `json:"code,omitempty"`    // such as task.late; Code and Subject identify the condition
-	Subject string    `json:"subject,omitempty"` // the task, pool or appliance that it is about
-	Level   string    `json:"level"`             // Note, Degraded or Critical
-	Since   time.Time `json:"since,omitzero"`    // when this appliance noticed it
-	CanWait bool      `json:"can_wait,omitempty"`
-	Text    string    `json:"text"`
-	Hints   hint.List `json:"hints,omitempty"`
-	Scope   Scope     `json:"-"` // known only inside the daemon
+	Code    string      `json:"code,omitempty"`    // such as task.late; Code and Subject identify the condition
+	Subject string      `json:"subject,omitempty"` // the task, pool or appliance that it is about
+	Level   string      `json:"level"`             // Note, Degraded or Critical
+	Since   time.Time   `json:"since,omitzero"`    // when this appliance noticed it
+	CanWait bool        `json:"can_wait,omitempty"`
+	Text    phrase.Text `json:"text"`
+	Hints   hint.List   `json:"hints,omitempty"`
+	Scope   Scope       `json:"-"` // known only inside the daemon
 }
 
 // FailsProbes reports whether c keeps a monitor from hearing that all is well: it is critical, or a warning about some shares.
@@ -128,11 +130,11 @@ const (
 
 // Check is the result of one doctor check.
 type Check struct {
-	Appliance string    `json:"appliance,omitempty"` // where it ran; empty: this appliance
-	Name      string    `json:"check"`               // such as reach, pools or clock; not unique
-	Result    string    `json:"result"`
-	Text      string    `json:"text,omitempty"`
-	Fixes     hint.List `json:"fixes,omitempty"` // commands
+	Appliance string      `json:"appliance,omitempty"` // where it ran; empty: this appliance
+	Name      string      `json:"check"`               // such as reach, pools or clock; not unique
+	Result    string      `json:"result"`
+	Text      phrase.Text `json:"text,omitempty"`
+	Fixes     hint.List   `json:"fixes,omitempty"` // commands
 }
 
 // DoctorRequest runs all checks, or those listed in Only. If Appliance is set, checks of peers cover only that

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/state/task"
 )
 
@@ -41,28 +42,28 @@ type Task struct {
 	Target     string `json:"target"` // name of the target appliance
 	TargetPool string `json:"target_pool"`
 	TaskSettings
-	Enabled        bool       `json:"enabled"`
-	Phase          task.Phase `json:"phase,omitempty"`
-	HandedOverAt   time.Time  `json:"handed_over_at,omitzero"` // to the target; the share is read-only
-	StandIn        bool       `json:"stand_in,omitempty"`      // since a failover, its share stands in for one on its target
-	ShareLeft      bool       `json:"share_left,omitempty"`    // its target has taken over its share, or is about to
-	ChangedAt      time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
-	LagSeconds     *float64   `json:"lag_seconds,omitempty"`
-	Health         CopyHealth `json:"health,omitzero"` // of its copy
-	State          State      `json:"state"`
-	Reason         string     `json:"reason,omitempty"`          // explains State without repeating it
-	Code           string     `json:"code,omitempty"`            // error code of a failed last run, such as no_space
-	Hints          hint.List  `json:"hints,omitempty"`           // suggested fixes for that error
-	NextAt         time.Time  `json:"next_at,omitzero"`          // next run or retry; zero while waiting for an event
-	Last           *Run       `json:"last,omitempty"`            // newest run that ended
-	Progress       *Run       `json:"progress,omitempty"`        // the active run
-	ShareUUID      btrfs.UUID `json:"share_uuid,omitzero"`       // identifies the share across renames
-	BacklogProblem string     `json:"backlog_problem,omitempty"` // why unsent snapshots are not taken or kept
-	Policy         string     `json:"policy,omitempty"`          // that maintains it
-	LocalOnly      bool       `json:"local_only,omitempty"`      // it has no target and makes no copy
-	Relay          bool       `json:"relay,omitempty"`           // it forwards a replica
-	Guard          string     `json:"guard,omitempty"`           // of its share, as in SetGuard; empty if its places decide
-	RoutineFiles   int64      `json:"routine_files,omitempty"`   // of its share, as in Routine.Files
+	Enabled        bool        `json:"enabled"`
+	Phase          task.Phase  `json:"phase,omitempty"`
+	HandedOverAt   time.Time   `json:"handed_over_at,omitzero"` // to the target; the share is read-only
+	StandIn        bool        `json:"stand_in,omitempty"`      // since a failover, its share stands in for one on its target
+	ShareLeft      bool        `json:"share_left,omitempty"`    // its target has taken over its share, or is about to
+	ChangedAt      time.Time   `json:"changed_at,omitzero"`     // when it was last enabled or disabled
+	LagSeconds     *float64    `json:"lag_seconds,omitempty"`
+	Health         CopyHealth  `json:"health,omitzero"` // of its copy
+	State          State       `json:"state"`
+	Reason         phrase.Text `json:"reason,omitempty"`          // explains State without repeating it
+	Code           string      `json:"code,omitempty"`            // error code of a failed last run, such as no_space
+	Hints          hint.List   `json:"hints,omitempty"`           // suggested fixes for that error
+	NextAt         time.Time   `json:"next_at,omitzero"`          // next run or retry; zero while waiting for an event
+	Last           *Run        `json:"last,omitempty"`            // newest run that ended
+	Progress       *Run        `json:"progress,omitempty"`        // the active run
+	ShareUUID      btrfs.UUID  `json:"share_uuid,omitzero"`       // identifies the share across renames
+	BacklogProblem string      `json:"backlog_problem,omitempty"` // why unsent snapshots are not taken or kept
+	Policy         string      `json:"policy,omitempty"`          // that maintains it
+	LocalOnly      bool        `json:"local_only,omitempty"`      // it has no target and makes no copy
+	Relay          bool        `json:"relay,omitempty"`           // it forwards a replica
+	Guard          string      `json:"guard,omitempty"`           // of its share, as in SetGuard; empty if its places decide
+	RoutineFiles   int64       `json:"routine_files,omitempty"`   // of its share, as in Routine.Files
 
 	PartOf string `json:"part_of,omitempty"` // see Protection
 
@@ -93,11 +94,11 @@ func (t Task) ShowsHealth() bool {
 
 // TaskFailure is a failed run that no successful one has followed.
 type TaskFailure struct {
-	Run    uint64    `json:"run"`
-	State  State     `json:"state"` // failed, refused or late
-	Reason string    `json:"reason"`
-	Code   string    `json:"code,omitempty"`
-	Hints  hint.List `json:"hints,omitempty"`
+	Run    uint64      `json:"run"`
+	State  State       `json:"state"` // failed, refused or late
+	Reason phrase.Text `json:"reason"`
+	Code   string      `json:"code,omitempty"`
+	Hints  hint.List   `json:"hints,omitempty"`
 }
 
 // MeshTask is a task as reported by another appliance.
@@ -193,7 +194,7 @@ type TaskChange struct {
 	// Placed lists the copies that policies add, because a new task names its target for the first time.
 	Placed []Placement `json:"placed,omitempty"`
 	// Warnings list parts of the share that the replica will not reproduce exactly.
-	Warnings []string `json:"warnings,omitempty"`
+	Warnings []phrase.Text `json:"warnings,omitempty"`
 
 	Caveats []string      `json:"caveats,omitempty"` // as in PolicyChange
 	Ignored *IgnoredFiles `json:"ignored,omitempty"`

@@ -1,6 +1,9 @@
 package control
 
-import "btrmesh/internal/hint"
+import (
+	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
+)
 
 // Tidy deletes what ended failovers have left on this appliance.
 type Tidy struct {
@@ -36,8 +39,8 @@ type Leftover struct {
 	// LeftOutElsewhere names patterns of the remaining copies, if each of those may lack files that this one has.
 	LeftOutElsewhere string `json:"left_out_elsewhere,omitempty"`
 
-	Reason string    `json:"reason,omitempty"` // why it is kept
-	Hints  hint.List `json:"hints,omitempty"`
+	Reason phrase.Text `json:"reason,omitempty"` // why it is kept
+	Hints  hint.List   `json:"hints,omitempty"`
 }
 
 // Tidied is the response to Tidy and Forget.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/internal/bandwidth"
+	"btrmesh/internal/phrase"
 )
 
 // VaultState summarises a vault.
@@ -99,8 +100,8 @@ type VaultChange struct {
 
 	GivenUp *GivenUp `json:"given_up,omitempty"` // of a removal
 
-	Warnings []string `json:"warnings,omitempty"`
-	Plan     *Plan    `json:"plan,omitempty"`
+	Warnings []phrase.Text `json:"warnings,omitempty"`
+	Plan     *Plan         `json:"plan,omitempty"`
 
 	History *HistoryChange `json:"history,omitempty"` // of a removal: the snapshots that only the recovery sheet opens afterwards
 }

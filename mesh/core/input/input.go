@@ -13,6 +13,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/state/task"
@@ -97,13 +98,13 @@ func Rate(field, text string) (int64, error) {
 	}
 	n, err := parse.Rate(text)
 	if errors.Is(err, parse.ErrBitsOrBytes) {
-		return 0, fail.BadRate(field, text).Fact("%v", err)
+		return 0, fail.BadRate(phrase.Of(field), text).Fact("%v", err)
 	}
 	if err == nil && parse.IsBare(text) && n > 0 && n < minBareRate {
-		return 0, fail.BadRate(field, text).Fact("add a unit: %[1]sK for KiB/s, as in rsync, or %[1]sM for MiB/s", parse.Normalize(text))
+		return 0, fail.BadRate(phrase.Of(field), text).Fact("add a unit: %[1]sK for KiB/s, as in rsync, or %[1]sM for MiB/s", parse.Normalize(text))
 	}
 	if err != nil || n < task.MinRate {
-		return 0, fail.BadRate(field, text)
+		return 0, fail.BadRate(phrase.Of(field), text)
 	}
 	return n, nil
 }

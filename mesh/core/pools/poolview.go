@@ -167,7 +167,7 @@ func rankOf(preferences ...bool) (rank int) {
 func (v View) duplicateOf(pool string, m btrfs.Mount) View {
 	v.UUID = btrfs.UUID{} // tasks and grants resolve to the other pool
 	if v.There.Duplicate == m.Duplicate {
-		return v.Failed("it is the same file system as pool "+pool, hint.Say("list it only once in the configuration or with --pool"))
+		return v.Failed("it is the same file system as pool "+pool, hint.Say("list it only once in the configuration"))
 	}
 	return v.Failed("it is a clone of pool "+pool+" and has the same UUID",
 		hint.Shell("sudo umount %s && sudo btrfstune -u DEVICE", v.Path).Intro("to give it its own"))

@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -321,4 +322,4 @@ func RefusalOf(ctx context.Context, err error) *wire.Refusal {
 }
 
 // ReasonOf returns the error message of a run without its final full stop.
-func ReasonOf(rec state.Run) string { return strings.TrimSuffix(ToldOf(rec).Msg, ".") }
+func ReasonOf(rec state.Run) phrase.Text { return ToldOf(rec).Msg.Clause() }

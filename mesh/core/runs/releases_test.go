@@ -11,7 +11,7 @@ import (
 
 func TestToldOf_StoredMessage(t *testing.T) {
 	run := state.Run{Code: problem.CodeNotGranted, Message: "nas-b refused.", Hints: []string{"btrmesh pool allow"}}
-	if got := ToldOf(run); got.Code != run.Code || got.Msg != run.Message || !slices.Equal(got.Hints.Strings(), run.Hints) {
+	if got := ToldOf(run); got.Code != run.Code || got.Msg.String() != run.Message || !slices.Equal(got.Hints.Strings(), run.Hints) {
 		t.Errorf("ToldOf = %#v, want the stored message and hints", got)
 	}
 
@@ -30,7 +30,7 @@ func TestExplain_ProtocolMismatch(t *testing.T) {
 	} {
 		err := &wire.ProtocolError{Ours: wire.Range{Min: 3, Max: 3}, Theirs: theirs}
 		got := Explainer{Here: "nas-a", There: "nas-b"}.Explain(err)
-		if got.Code != problem.CodeProtocolMismatch || got.Msg != want {
+		if got.Code != problem.CodeProtocolMismatch || got.Msg.String() != want {
 			t.Errorf("%v: %s %q, want %q", theirs, got.Code, got.Msg, want)
 		}
 	}

@@ -133,13 +133,13 @@ func (r *Run) report(from state.RunState, rec state.Run) {
 	log := r.log.With("task", rec.Task, "run", rec.Number)
 	switch {
 	case rec.State == state.Failed:
-		event.RunFailed(from, rec.Code, ReasonOf(rec), rec.Ended.Sub(rec.Started)).Publish(log)
+		event.RunFailed(from, rec.Code, ReasonOf(rec).String(), rec.Ended.Sub(rec.Started)).Publish(log)
 	case rec.State == state.Done && rec.Kind != state.Unchanged:
 		event.RunSucceeded(rec.Kind, rec.Snapshot, rec.StreamBytes, rec.Ended.Sub(rec.Started)).Publish(log)
 	case rec.State == state.Sending:
 		event.RunStarted(rec.Kind, rec.Snapshot).Publish(log)
 	case rec.State == state.Cancelled, rec.State == state.Paused:
-		event.RunStopped(rec.State, ReasonOf(rec)).Publish(log)
+		event.RunStopped(rec.State, ReasonOf(rec).String()).Publish(log)
 	default:
 		log.Debug("run", "from", from, "to", rec.State)
 	}

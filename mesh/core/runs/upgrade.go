@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/state"
 )
@@ -12,7 +13,7 @@ import (
 // finished hints that releases up to 1.3.0 stored among them.
 func withStoredText(explained *problem.Error, rec state.Run) *problem.Error {
 	if rec.Message != "" && len(rec.Args) == 0 {
-		explained.Msg = rec.Message
+		explained.Msg = phrase.Of(rec.Message)
 		explained.Facts = nil
 		explained.Hints = hint.Texts(rec.Hints...)
 	}

@@ -220,7 +220,7 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		"anything else": {errors.New("odd"), problem.CodeInternal, "odd.", ""},
 	} {
 		got := e.Explain(c.err)
-		if got.Code != c.code || got.Msg != c.text {
+		if got.Code != c.code || got.Msg.String() != c.text {
 			t.Errorf("%s: %s: %q, want %s: %q", name, got.Code, got.Msg, c.code, c.text)
 		}
 		if slices.Contains(got.Hints.Strings(), "rm -rf /") {

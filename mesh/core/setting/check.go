@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/bandwidth"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/plan"
@@ -36,14 +37,14 @@ func CheckLocalOnly(settings task.Settings) error {
 	unused := task.Settings{KeepTarget: Defaults(false).KeepTarget} // every stored task has a valid KeepTarget
 	for _, s := range Changed(unused, settings) {
 		if !s.Local {
-			return problem.Usage("a local-only task has only a schedule and --keep-source.")
+			return problem.BadFlags("a local-only task has only a schedule and --keep-source.")
 		}
 	}
 	return nil
 }
 
 // CheckRate validates a rate limit; 0 means no limit.
-func CheckRate(what string, bytesPerSecond int64) error {
+func CheckRate(what phrase.Text, bytesPerSecond int64) error {
 	if bytesPerSecond != 0 && (bytesPerSecond < task.MinRate || bytesPerSecond > maxRate) {
 		return fail.BadRate(what, fmt.Sprint(bytesPerSecond))
 	}
@@ -95,7 +96,7 @@ func checkKeepSource(s *task.Settings) error {
 		}
 	}
 	if s.KeepSource < 1 || s.KeepSource > maxKeepSource {
-		return problem.Usage("--keep-source must be between 1 and %d.", maxKeepSource)
+		return problem.Usage("%s must be between 1 and %d.", phrase.Option("--keep-source", "the number of local restore points"), maxKeepSource)
 	}
 	return nil
 }
@@ -109,7 +110,10 @@ func checkKeepTarget(s *task.Settings) error {
 	return nil
 }
 
-func checkLimit(s *task.Settings) error { return CheckRate("--bwlimit", s.LimitBytesPerSecond) }
+// LimitOption names a bandwidth limit in an error.
+var LimitOption = phrase.Option("--bwlimit", "the limit")
+
+func checkLimit(s *task.Settings) error { return CheckRate(LimitOption, s.LimitBytesPerSecond) }
 
 func checkWindow(s *task.Settings) error {
 	if s.Window == "" && s.OutsideBytesPerSecond != 0 {
@@ -129,14 +133,14 @@ func checkWindow(s *task.Settings) error {
 func checkVerify(s *task.Settings) error {
 	inRange := s.VerifyEverySeconds >= task.MinVerifySeconds && s.VerifyEverySeconds <= MaxEverySeconds
 	if s.VerifyEverySeconds != 0 && !inRange {
-		return problem.Usage("--verify-every must be between 1h and 366d, or off.")
+		return problem.Usage("%s must be between 1h and 366d, or off.", phrase.Option("--verify-every", "the time between verifications"))
 	}
 	return nil
 }
 
 func checkDelta(s *task.Settings) error {
 	if !s.Delta.OrDefault().Valid() {
-		return problem.Usage("--delta must be auto or off.")
+		return problem.BadFlags("--delta must be auto or off.")
 	}
 	return nil
 }
@@ -144,10 +148,10 @@ func checkDelta(s *task.Settings) error {
 func checkAway(s *task.Settings) error {
 	inRange := s.AwaySeconds >= task.MinAwaySeconds && s.AwaySeconds <= MaxEverySeconds
 	if s.AwaySeconds != 0 && !inRange {
-		return problem.Usage("--away must be between 1h and 366d, or off.")
+		return problem.Usage("%s must be between 1h and 366d, or off.", phrase.Option("--away", "the time away"))
 	}
 	if s.AwayMode != "" && s.AwayMode != task.AwayWarn {
-		return problem.Usage("the mode of --away must be warn, or empty.")
+		return problem.BadFlags("the mode of --away must be warn, or empty.")
 	}
 	if !s.MayBeAway() { // a missing disk then always causes a warning
 		s.AwayMode = ""
@@ -162,7 +166,7 @@ func checkWhenFull(s *task.Settings) error {
 		s.WhenFull = ""
 	case task.Thin:
 	default:
-		return problem.Usage("--when-full must be stop or thin.")
+		return problem.BadFlags("--when-full must be stop or thin.")
 	}
 	return nil
 }
@@ -171,7 +175,7 @@ func checkWhenFull(s *task.Settings) error {
 func checkKeepAtLeast(s *task.Settings) error {
 	minimum, err := plan.ParseMinimum(s.MinimumHistory())
 	if err != nil {
-		return problem.Usage("--keep-at-least: %v.", err)
+		return problem.Usage("%s: %v.", phrase.Option("--keep-at-least", "the minimum history"), err)
 	}
 	standard, err := plan.ParseMinimum(task.DefaultKeepAtLeast)
 	if err != nil {

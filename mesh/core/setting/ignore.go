@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -93,7 +94,7 @@ func CheckPlace(s task.Settings, pool string) error {
 		return nil
 	}
 	return problem.Usage("only vaults can ignore files; a copy in a pool is always exact.").
-		Fact("a policy that ignores files must name only vaults with --to").
+		Fact("a policy that ignores files must name only vaults%s", phrase.ForTerminal(" with --to")).
 		Hint(hint.ShareConvert.ForBlank("PATH").Intro("to keep a folder out of a pool, make it a subvolume")).
 		Hint(hint.Protect.WithBlank("--exclude", "SHARE/FOLDER").Intro("then exclude that"))
 }

@@ -6,6 +6,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/health"
@@ -33,16 +34,16 @@ func ForMissingPool(p MissingPool, mount hint.List) hint.List {
 	}
 	switch {
 	case p.HasCopies:
-		copied := step.AdoptCopies(p.Name).Intro("if you have copied your shares to " + p.NewDisk)
+		copied := step.AdoptCopies(p.Name).Intro(phrase.Sprintf("if you have copied your shares to %s", p.NewDisk))
 		return slices.Concat(hint.List{copied}, mount[:1]).Append(replace.Intro("to restore them from their copies instead"), forget)
 	case p.NewDisk != "" && p.HasShares:
 		adopt := step.Adopt(p.Name).Intro("to use it without restoring your shares")
-		return mount[:1].Append(replace.Intro("if "+p.NewDisk+" replaces it"), adopt, forget)
+		return mount[:1].Append(replace.Intro(phrase.Sprintf("if %s replaces it", p.NewDisk)), adopt, forget)
 	case p.NewDisk != "":
-		return mount[:1].Append(replace.Intro("if "+p.NewDisk+" replaces it"), forget)
+		return mount[:1].Append(replace.Intro(phrase.Sprintf("if %s replaces it", p.NewDisk)), forget)
 	case p.IsByLabel:
 		intro := shell.Command("to use a replacement disk, mount it with the label %s, then", p.Name)
-		return mount.Append(replace.Intro(intro), forget)
+		return mount.Append(replace.Intro(phrase.Of(intro)), forget)
 	case p.HasShares:
 		return mount.Append(replace.Intro("if the disk has died, mount a new btrfs disk in its place, then"), forget)
 	default:

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -19,9 +20,6 @@ import (
 func AwaitsRecovery(p health.Protection) bool {
 	return p.Status == health.Orphaned && model.IsVault(p.BestCopy().PoolName)
 }
-
-// CodeUnknownOwner is that of the notice whose dismissal says that an unknown appliance only shares a disk with this one.
-const CodeUnknownOwner = "appliance.unknown"
 
 // HasUnknownOwner reports whether a share is known only from the copies of an appliance that was never a member. Nothing
 // tells whether that appliance is lost.
@@ -51,7 +49,7 @@ func (a Adviser) forOrphan(p health.Protection) hint.List {
 	}
 	if isStranger := name == source.Short(); isStranger && holder == a.Me {
 		invite := hint.PairInvite.Remark("if that appliance still runs")
-		accept := hint.NoticeDismiss.For(CodeUnknownOwner, name).Remark("if it only shares this disk")
+		accept := hint.NoticeDismiss.For(warncode.ApplianceUnknown, name).Remark("if it only shares this disk")
 		return hint.List{invite, step.RecoverFrom(a.PathOf(best)).Remark("if it is lost"), failover, accept}
 	}
 	forget := a.forOrphans(source)

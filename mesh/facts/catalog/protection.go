@@ -2,12 +2,12 @@ package catalog
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -84,7 +84,7 @@ type ProtectedError struct {
 }
 
 func (e *ProtectedError) Error() string {
-	return fmt.Sprintf("snapshot %s is kept: %s", e.Snapshot, e.Objection)
+	return phrase.Sprintf("snapshot %s is kept: %s", phrase.Snapshot(e.Snapshot), e.Objection).String()
 }
 
 // reserve keeps readers away from a snapshot until done is called. It fails if the snapshot has become
@@ -139,7 +139,7 @@ func Explain(subject string, err error) error {
 		remedy = hint.Acknowledge.For(subject).With("--snapshot", refusal.Snapshot)
 	default:
 	}
-	e := problem.Errorf(problem.CodeSnapshotProtected, "snapshot %s of %s is %s.", refusal.Snapshot, subject, why).
+	e := problem.Errorf(problem.CodeSnapshotProtected, "snapshot %s of %s is %s.", phrase.Snapshot(refusal.Snapshot), subject, why).
 		Hint(hint.SnapshotList.For(subject))
 	if !remedy.IsZero() {
 		e = e.Hint(remedy)

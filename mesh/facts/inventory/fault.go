@@ -27,7 +27,7 @@ func (f Fault) IsRefusal() bool { return !f.IsZero() && f.Reason != control.Reas
 
 // FaultOf classifies the failure of a run.
 func FaultOf(failed state.Run) Fault {
-	return Fault{Reason: reasonOf(failed), Text: runs.ReasonOf(failed), Quota: failed.Args["enough"]}
+	return Fault{Reason: reasonOf(failed), Text: runs.ReasonOf(failed).String(), Quota: failed.Args["enough"]}
 }
 
 func reasonOf(failed state.Run) control.CopyReason {

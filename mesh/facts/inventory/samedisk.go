@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/machine/blockdev"
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
 )
 
@@ -21,12 +22,9 @@ const (
 	AcceptedDisk DiskRelation = "accepted" // the owner has dismissed the warning
 )
 
-// CodeSameDisk is the code of the warning about SameDisk.
-const CodeSameDisk = "place.same_disk"
-
 // SameDiskDismissal returns the record with which the owner lets the copies of t count.
 func SameDiskDismissal(t Task) state.Alert {
-	return state.Alert{Code: CodeSameDisk, Subject: t.PoolName + ":" + t.TargetPool, Text: t.Pool.String()}
+	return state.Alert{Code: warncode.PlaceSameDisk, Subject: t.PoolName + ":" + t.TargetPool, Text: t.Pool.String()}
 }
 
 // IsOnDiskOf reports whether the failure of one disk would take both c and the share of t.

@@ -202,5 +202,5 @@ func (svc *Service) failure(t state.Task) (reason string, targetOff bool) {
 	if contact.WasLost(last) && !isRefused {
 		return "", false
 	}
-	return runs.ReasonOf(last), last.Code == problem.CodeServiceOff
+	return runs.ReasonOf(last).String(), last.Code == problem.CodeServiceOff
 }

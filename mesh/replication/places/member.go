@@ -2,7 +2,6 @@ package places
 
 import (
 	"context"
-	"strings"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
@@ -20,7 +19,7 @@ type member struct {
 // gapOf returns a listing that has nothing but a gap for a failed request.
 func gapOf[T any](m member, pool string, err error) model.Listing[T] {
 	explained := problem.AsError(m.Contact.Explainer(m.peer.ID, state.Task{}).Explain(err))
-	return model.Listing[T]{Gaps: []model.Gap{{Appliance: m.peer.Name, Pool: pool, Reason: strings.TrimSuffix(explained.Msg, ".")}}}
+	return model.Listing[T]{Gaps: []model.Gap{{Appliance: m.peer.Name, Pool: pool, Reason: explained.Msg.Clause().String()}}}
 }
 
 // askMember returns a listing, or a gap if the request is in a hurry and the member is slow.

@@ -135,7 +135,7 @@ func readOnce[T any](ctx context.Context, c *contact.Service, peer certs.ID, req
 		stamp = page.Stamp
 		listing.Items = append(listing.Items, page.Items...)
 		for _, one := range page.Silent {
-			gap := model.Gap{Appliance: name, Pool: one.Pool, Reason: one.Reason}
+			gap := model.Gap{Appliance: name, Pool: one.Pool, Reason: one.Reason.String()}
 			if len(listing.Gaps) < maxGaps && !slices.Contains(listing.Gaps, gap) {
 				listing.Gaps = append(listing.Gaps, gap)
 			}

@@ -15,6 +15,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/operation"
@@ -152,13 +153,13 @@ func (svc *Service) baseFor(
 
 func explainDownload(v *vaultpool.Vault, order Order, err error) error {
 	failed := problem.Errorf(problem.CodeRunFailed, "snapshot %s cannot be restored from vault %s: %s.",
-		order.Name, v.Name(), err)
+		phrase.Snapshot(order.Name), v.Name(), err)
 	switch {
 	case errors.Is(err, vaultpool.ErrNoSnapshot):
 		return errors.Join(failed, ErrNoSnapshot)
 	case errors.Is(err, sendstream.ErrTooMuch), errors.Is(err, syscall.ENOSPC):
 		return problem.Errorf(problem.CodeRunFailed, "pool %s has no room for snapshot %s of %s.",
-			order.Into.Name, order.Name, order.Replica.ShareName()).Hint(hint.Space)
+			order.Into.Name, phrase.Snapshot(order.Name), order.Replica.ShareName()).Hint(hint.Space)
 	case vaultpool.IsDamage(err):
 		return errors.Join(failed, ErrUnreadable)
 	case errors.As(err, new(*problem.Error)), errors.Is(err, context.Canceled):

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/event"
@@ -103,25 +103,25 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 	if err != nil {
 		return err
 	}
-	problem, floor := t.BacklogProblem, catalog.SpaceFloor(space)
+	problem, floor := phrase.Of(t.BacklogProblem), catalog.SpaceFloor(space)
 	switch {
 	case space.Free < floor:
-		problem = fmt.Sprintf("pool %s has less than %s free, so unsent snapshots are deleted and no new ones are taken",
+		problem = phrase.Sprintf("pool %s has less than %s free, so unsent snapshots are deleted and no new ones are taken",
 			pool.Name, quantity.Size(floor))
 	case job.snapshot:
 		problem = ""
 		_, err := svc.captureInRound(ctx, pool, t, job)
 		hasOwnWarning := errors.As(err, new(*runs.ShareGoneError)) || errors.Is(err, errReverting)
 		if err != nil && !hasOwnWarning {
-			problem = "no snapshot could be taken: " + strings.TrimSuffix(svc.Contact.Explainer(t.Target, t).Explain(err).Msg, ".")
+			problem = "no snapshot could be taken: " + svc.Contact.Explainer(t.Target, t).Explain(err).Msg.Clause()
 		}
 	}
 	err = svc.thinBacklog(ctx, pool, t.Name, space.Free < floor)
-	if problem == t.BacklogProblem || ctx.Err() != nil {
+	if problem.String() == t.BacklogProblem || ctx.Err() != nil {
 		return err
 	}
 	return errors.Join(err, svc.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(t.Name, func(t *state.Task) { t.BacklogProblem = problem })
+		return tx.ChangeTask(t.Name, func(t *state.Task) { t.BacklogProblem = problem.String() })
 	}))
 }
 

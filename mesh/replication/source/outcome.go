@@ -3,13 +3,13 @@ package source
 import (
 	"errors"
 	"math"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/certs"
 	"btrmesh/internal/jitter"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/plan"
@@ -60,19 +60,19 @@ func (o outcome) ending() ending {
 }
 
 // waitsFor returns why the run has to wait, or "".
-func (o outcome) waitsFor() string {
+func (o outcome) waitsFor() phrase.Text {
 	hasBegun := o.run.State != state.Planned
 	switch {
 	case !hasBegun && runs.Refused(o.err, wire.Busy):
-		return strings.TrimSuffix(o.failure.Msg, ".")
+		return o.failure.Msg.Clause()
 	case !hasBegun && o.isDiskAway:
 		return plan.AwayReason
 	case !hasBegun && o.isTargetAsleep:
 		return plan.AsleepReason
 	case errors.As(o.err, new(*awaitsRelativeError)):
-		return o.err.Error()
+		return phrase.Cause(o.err)
 	case !hasBegun && errors.Is(o.err, errReverting):
-		return strings.TrimSuffix(errReverting.Msg, ".")
+		return errReverting.Msg.Clause()
 	}
 	return ""
 }
@@ -85,7 +85,7 @@ func (o outcome) advance(t state.Task, at moment) state.Task {
 	recorded.Advice = o.failure.Added()
 	switch o.ending() {
 	case postponed:
-		t.Busy = o.waitsFor()
+		t.Busy = o.waitsFor().String()
 		t.NextTry = at.now.Add(plan.BusyRetry(at.retryJitter(t)))
 		return t
 	case unanswered:

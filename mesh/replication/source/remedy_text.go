@@ -1,13 +1,13 @@
 package source
 
 import (
-	"fmt"
 	"maps"
 	"strings"
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 )
@@ -16,7 +16,7 @@ import (
 var unthinned = map[model.Unthinned]string{
 	model.ThinAlarm:       "because an alarm is open",
 	model.ThinUnchecked:   "because the new snapshots could not be checked for a mass change",
-	model.ThinTooLittle:   "because the run would still not fit: the rest is protected, or kept by --keep-at-least",
+	model.ThinTooLittle:   "because the run would still not fit: the rest is protected, or part of the minimum history",
 	model.ThinUnknownSize: "because the size of the run is unknown",
 	model.ThinFreesLater:  "because its storage keeps deleted files",
 	model.ThinInVain:      "further, because the last thinning made too little room; a snapshot of its disk may hold the space",
@@ -83,7 +83,7 @@ func FirstCopyTooLarge(full *problem.Error, share string) *problem.Error {
 func withSentence(e *problem.Error, format string, values ...any) *problem.Error {
 	args := map[string]string{}
 	maps.Copy(args, e.Args)
-	args[problem.ArgAddendum] = strings.TrimSpace(args[problem.ArgAddendum] + " " + fmt.Sprintf(format, values...))
+	args[problem.ArgAddendum] = strings.TrimSpace(args[problem.ArgAddendum] + " " + phrase.Sprintf(format, values...).String())
 	return e.WithArgs(args)
 }
 

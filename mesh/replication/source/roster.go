@@ -117,7 +117,7 @@ func newRosterEntry(t state.Task, last state.Run) *rosterEntry {
 			Every: time.Duration(t.EverySeconds) * time.Second, Hours: plan.HoursOf(t.Settings), Fault: invalidSetting(t),
 			Enabled: t.Enabled, Requested: !t.RunRequested.IsZero(), Created: t.Created, FreshAt: t.FreshAt,
 			Failures: int(t.Failures), NextTry: t.NextTry, Busy: t.Busy, Replicated: !t.Base.IsZero(), Took: t.Took,
-			LastStart: last.Started, LastEnd: cmp.Or(last.Ended, last.Started), LastError: runs.ToldOf(last).Msg,
+			LastStart: last.Started, LastEnd: cmp.Or(last.Ended, last.Started), LastError: runs.ToldOf(last).Msg.String(),
 			Lost: contact.WasLost(last), Paused: last.State == state.Paused, Calendar: calendar,
 		},
 	}

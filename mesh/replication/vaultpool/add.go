@@ -17,6 +17,7 @@ import (
 	"btrmesh/internal/durable"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/vault/backend"
@@ -193,10 +194,12 @@ func (s *Set) errNoRepository(req Request) error {
 		e = e.Fact(sshPathRule)
 	}
 	if req.Location.Kind() == InBucket && req.MustExist {
-		e = e.Fact("if its files were deleted from a versioned bucket, recover --as-of TIME brings them back")
+		e = e.Fact("if its files were deleted from a versioned bucket, %s brings them back",
+			phrase.Option("recover --as-of TIME", "a recovery as of an earlier time"))
 	}
 	if req.Location.Kind() == AtFriend && req.MustExist {
-		e = e.Fact("if its files were deleted, recover --as-of TIME brings them back")
+		e = e.Fact("if its files were deleted, %s brings them back",
+			phrase.Option("recover --as-of TIME", "a recovery as of an earlier time"))
 	}
 	if s.isTaken(req.Name) {
 		e = e.Fact("a vault called %s exists already; give a new vault another name, or remove that one", req.Name).Hint(hint.VaultList)
@@ -231,7 +234,7 @@ func explainAdd(req Request, err error) error {
 	}
 	if errors.Is(err, backend.ErrUntrusted) {
 		return failure.Fact("a private or self-signed server needs its CA certificate, which must cover this host name").
-			Fact("give that certificate with --cacert FILE")
+			Fact("give that certificate%s", phrase.ForTerminal(" with --cacert FILE"))
 	}
 	if req.Location.Kind() == InBucket && errors.Is(err, backend.ErrDenied) {
 		return failure.Fact("check the credentials, and that the bucket's policy lets them list, read, write and delete; " +

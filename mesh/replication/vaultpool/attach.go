@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 	"btrmesh/vault/backend"
@@ -98,7 +99,7 @@ func (c contents) isOwnedByOther(s *Set, known *Vault) bool {
 
 func errKeyNeeded(req Request) error {
 	return problem.Errorf(problem.CodeKeyNeeded, "%s holds a vault already, so its recovery key is needed.", req.Location).
-		Fact("give the key with --key-file, or choose an empty location for a new vault")
+		Fact("give the key%s, or choose an empty location for a new vault", phrase.ForTerminal(" with --key-file"))
 }
 
 func errOwned(req Request, owner string) error {

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/recoverykey"
@@ -145,7 +146,7 @@ func (s *Set) open(a access) (backend.Backend, error) {
 
 func (s *Set) openBucket(a access, trust *tls.Config) (backend.Backend, error) {
 	if len(a.credentials) == 0 {
-		return nil, problem.Usage("a bucket needs credentials. Give a file with --credentials.").
+		return nil, problem.Usage("a bucket needs credentials.%s", phrase.ForTerminal(" Give a file with --credentials.")).
 			Fact("use the provider's file, or one with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
 	}
 	bucket, err := s3.ParseLocation(string(a.location))

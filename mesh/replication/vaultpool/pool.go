@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/vault/repo"
@@ -56,7 +57,7 @@ func whyUnread(lock *repo.LockedError) error {
 	if lock == nil {
 		return errors.New("its snapshots have not been listed yet")
 	}
-	remedy := "read files now with restore --from"
+	remedy := phrase.Option("read files now with restore --from", "read its files on another machine")
 	if lock.IsAppliance {
 		remedy = "after vault unlock"
 	}

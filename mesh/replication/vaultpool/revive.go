@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/vault/backend"
@@ -38,7 +39,8 @@ func stateAsOf(ctx context.Context, req Request, storage backend.Backend) (earli
 		_, err := impatient(files).Size(ctx, backend.Handle{Kind: backend.Config})
 		return earlierState{files, func(ctx context.Context) error { return friend.Revive(ctx, req.AsOf) }}, err
 	}
-	return earlierState{}, problem.Usage("only a versioned bucket or a friend's appliance has earlier states, so --as-of does not work here.")
+	return earlierState{}, problem.Usage("only a versioned bucket or a friend's appliance has earlier states, so %s does not work here.",
+		phrase.Option("--as-of", "an earlier time"))
 }
 
 // revive returns the storage to its state at req.AsOf, and then adds the vault. A dry run reads that state instead.
@@ -112,8 +114,10 @@ func checkComplete(ctx context.Context, r *repo.Repository, at time.Time) error 
 	}
 	return problem.Errorf(problem.CodeVaultNotFound, "the vault's state of %s is incomplete: %.300s. Nothing was changed.",
 		at.Format(time.DateTime), lack).
-		Fact("deleted files expire, so try a later time; if the vault is intact, recover without --as-of and then roll back").
-		Fact("as a last resort, --skip-damaged returns to this state anyway, and hides all later files")
+		Fact("deleted files expire, so try a later time; if the vault is intact, recover without %s and then roll back",
+			phrase.Option("--as-of", "a time")).
+		Fact("as a last resort, %s returns to this state anyway, and hides all later files",
+			phrase.Option("--skip-damaged", "skipping damaged files"))
 }
 
 // absentShares lists the shares that were being copied to the vault, and have no snapshot in it.

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/sftp"
@@ -157,7 +158,7 @@ func explainSSH(req Request, err error) *problem.Error {
 			e = e.Fact("the server may have been reinstalled, or another machine may be posing as it")
 		}
 		return e.Fact("compare it with the provider's fingerprints, or run this on the server: %s", showFingerprints).
-			Fact("if it is right, give it with --host-key")
+			Fact("if it is right, %s", phrase.Option("give it with --host-key", "enter it as the host key"))
 	}
 	if errors.Is(err, sftp.ErrLoginRefused) {
 		return errLoginNeeded(req, err)
@@ -189,5 +190,6 @@ func errLoginNeeded(req Request, refusal error) *problem.Error {
 	default:
 		e = problem.Errorf(problem.CodeLoginNeeded, "%s needs the password or an SSH key of %s.", account.Host, account.User)
 	}
-	return e.Fact("for another login, give --ssh-key FILE, or --credentials FILE with the line %s=PASSWORD", sftp.PasswordVariable)
+	return e.Fact("%s", phrase.ForTerminal("for another login, give --ssh-key FILE, or --credentials FILE with the line "+
+		sftp.PasswordVariable+"=PASSWORD"))
 }

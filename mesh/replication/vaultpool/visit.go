@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/repo"
@@ -130,7 +131,7 @@ func explainVisit(req Request, err error) error {
 	if req.Location.IsDirectory() {
 		return denied.Fact("the files of a vault belong to root; use sudo, or a copy that you may read")
 	}
-	return denied.Fact("check the login in --credentials; it needs the rights to list and to read")
+	return denied.Fact("check the login%s; it needs the rights to list and to read", phrase.ForTerminal(" in --credentials"))
 }
 
 // readAsVisitor runs a session that changes nothing in the vault.

@@ -2,18 +2,13 @@ package apiview
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/vault/s3"
-)
-
-// Codes of the conditions about the settings of a bucket.
-const (
-	CodeVaultExposed   = "vault.exposed"
-	CodeVaultLocks     = "vault.locks_expire"
-	CodeVaultLifecycle = "vault.lifecycle"
 )
 
 // BucketConditions reports the harmful settings that the bucket of a vault had when it was last examined.
@@ -24,22 +19,22 @@ func BucketConditions(v *vaultpool.Vault) (list []control.Condition) {
 	}
 	examine := hint.Doctor.Intro("after changing the bucket's settings or permissions, to read them again")
 	add := func(code, level string, fix hint.Hint, text string) {
-		list = append(list, Condition(code, v.PoolName(), level, hint.List{fix}, "vault %s %s.", v.Name(), text))
+		list = append(list, ConditionAt(level, code, phrase.Of(v.PoolName()), hint.List{fix}, "vault %s %s.", v.Name(), text))
 	}
 	p := state.Protection
 	if level, text := JudgeProtection(p); level != control.Note {
-		add(CodeVaultExposed, level, examine, text)
+		add(warncode.VaultExposed, level, examine, text)
 	}
 	switch {
 	case p.Lifecycle.ExpiresCurrent:
-		add(CodeVaultLifecycle, control.Critical, examine,
+		add(warncode.VaultLifecycle, control.Critical, examine,
 			"is in a bucket whose lifecycle rule deletes files that are still in use; remove that rule")
 	case p.Lifecycle.ArchivesCurrent:
-		add(CodeVaultLifecycle, control.Critical, examine,
+		add(warncode.VaultLifecycle, control.Critical, examine,
 			"is in a bucket whose lifecycle rule archives files that are still in use, so that they cannot be read; remove that rule")
 	}
 	if state.LocksProblem != "" && p.Lock != s3.LockNone {
-		add(CodeVaultLocks, control.Degraded, hint.VaultAdd.For(v.Name(), string(state.Location)).Intro("to try again"),
+		add(warncode.VaultLocksExpire, control.Degraded, hint.VaultAdd.For(v.Name(), string(state.Location)).Intro("to try again"),
 			"has files whose Object Lock runs out, because it cannot be renewed: "+shell.Plain(state.LocksProblem))
 	}
 	return list

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -13,7 +14,7 @@ import (
 
 // CopyHealth renders the state of a copy.
 func (svc *Service) CopyHealth(c health.Copy) control.CopyHealth {
-	return control.CopyHealth{State: c.Health.State, Reason: c.Health.Reason, Text: svc.copyText(c)}
+	return control.CopyHealth{State: c.Health.State, Reason: c.Health.Reason, Text: phrase.Of(svc.copyText(c))}
 }
 
 // fixedReasons explains the reasons that name no appliance.
@@ -116,12 +117,12 @@ func (svc *Service) Refusals(inv *inventory.Inventory) (list []Refusal) {
 			continue
 		}
 		source := svc.Peers.NameOf(t.Share.Appliance)
-		c := Condition(CodeOfRefusal(t.Fault.Reason), string(t.Key)+"@"+source+":"+t.TargetPool, control.Degraded,
+		c := ConditionAt(control.Degraded, CodeOfRefusal(t.Fault.Reason), phrase.Sprintf("%s@%s:%s", string(t.Key), source, t.TargetPool),
 			svc.Adviser.ForRefusal(t), "the copy of %s from %s is refused: %s.", t.ShareName, source, t.Fault.Text)
 		c.CanWait = true
 		c.Scope = control.Scope{
 			Cause: control.CauseID{Code: c.Code, Subject: source + " to " + t.TargetPool}, Shares: []string{t.ShareName},
-			Appliances: []string{source}, Summary: "the copies from " + source + " are refused: " + t.Fault.Text,
+			Appliances: []string{source}, Summary: phrase.Sprintf("the copies from %s are refused: %s", source, t.Fault.Text),
 			Evidence: string(t.Fault.Reason),
 		}
 		list = append(list, Refusal{Condition: c, Source: source, Pool: t.TargetPool, Share: t.ShareName, Key: t.Key, Reason: t.Fault.Text})

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/advice"
@@ -18,7 +19,7 @@ import (
 func Finding(f coverage.Finding) control.Condition {
 	dismissal := f.Dismissal()
 	accept := hint.NoticeDismiss.For(dismissal.Code, dismissal.Subject).Remark("if those files need no copy")
-	c := Condition(dismissal.Code, dismissal.Subject, control.Degraded, append(findingHints(f), accept), "%s.", FindingText(f))
+	c := ConditionAt(control.Degraded, dismissal.Code, phrase.Of(dismissal.Subject), append(findingHints(f), accept), "%s.", FindingText(f))
 	if f.Content != coverage.UncopiedFiles {
 		c.Level = control.Note
 		c.Hints = hint.List{hint.NoticeDismiss.For(dismissal.Code, dismissal.Subject).Remark("if files there never need a copy")}

@@ -3,8 +3,6 @@ package apiview
 import (
 	"maps"
 	"slices"
-	"strings"
-	"sync"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
@@ -15,10 +13,7 @@ import (
 func (svc *Service) Glossary() glossary.Glossary {
 	members := svc.Members.Snapshot()
 	ids := slices.Concat([]certs.ID{svc.Me}, slices.Collect(maps.Keys(members.Members)), slices.Collect(maps.Keys(members.Removed)))
-	g := glossary.Glossary{
-		Self: svc.Name(), Appliances: map[string]glossary.Appliance{},
-		Shares: sync.OnceValue(func() []string { return svc.shareNames(ids) }),
-	}
+	g := glossary.Glossary{Self: svc.Name(), Appliances: map[string]glossary.Appliance{}}
 	for _, id := range ids {
 		var a glossary.Appliance
 		name := members.Name(id)
@@ -36,23 +31,4 @@ func (svc *Service) Glossary() glossary.Glossary {
 		g.Appliances[name] = a
 	}
 	return g
-}
-
-// shareNames lists the shares that have a task, a policy or a copy on one of the appliances.
-func (svc *Service) shareNames(appliances []certs.ID) []string {
-	names := map[string]bool{}
-	for _, id := range appliances {
-		report := svc.Inventory.ReportOf(id)
-		for _, t := range report.Tasks {
-			names[t.ShareName] = true
-		}
-		for _, goal := range report.Goals {
-			names[goal.Name] = true
-		}
-		for _, c := range report.Copies {
-			names[c.Address[:max(0, strings.LastIndex(c.Address, "@"))]] = true
-		}
-	}
-	delete(names, "")
-	return slices.Collect(maps.Keys(names))
 }

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -34,7 +34,7 @@ func (svc *Service) onlyPoolOf(member certs.ID) string {
 }
 
 // Shortage says why a share lacks a copy, and which command ends that. Both are empty without a shortage.
-func (svc *Service) Shortage(g placement.Goal) (trouble string, fix hint.Hint) {
+func (svc *Service) Shortage(g placement.Goal) (trouble phrase.Text, fix hint.Hint) {
 	s := g.Shortage
 	if s.Cause == placement.NoShortage {
 		return "", hint.Hint{}
@@ -46,49 +46,49 @@ func (svc *Service) Shortage(g placement.Goal) (trouble string, fix hint.Hint) {
 	}
 	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
 		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
-			return "vault " + vault + " has not been added to this appliance",
+			return phrase.Sprintf("vault %s has not been added to this appliance", vault),
 				step.RecoverFromAny().Remark("see the sheet of vault " + vault)
 		}
-		return "vault " + vault + " is not available", hint.VaultList
+		return phrase.Sprintf("vault %s is not available", vault), hint.VaultList
 	}
 	switch s.Cause {
 	case placement.Drained:
-		return "no further appliance is available, and " + holder + " is drained",
+		return phrase.Sprintf("no further appliance is available, and %s is drained", holder),
 			hint.ApplianceDrain.For(holder).Switch("--undo")
 	case placement.Untrusted:
-		return holder + " is not trusted with this appliance's files",
+		return phrase.Sprintf("%s is not trusted with this appliance's files", holder),
 			hint.ApplianceTrust.For(holder).Remark("its administrator can then read them")
 	case placement.TargetGone:
 		return "a target of the policy was removed or drained",
 			hint.PolicyEdit.For(g.Policy).With("--copies", strconv.Itoa(g.Wanted))
 	case placement.TaskDisabled:
-		return s.Task + " is disabled", hint.TaskEnable.For(s.Task)
+		return phrase.Sprintf("%s is disabled", s.Task), hint.TaskEnable.For(s.Task)
 	case placement.Offline:
 		if svc.Peers.Get(s.Holder).Unreachable {
-			return holder + " is unreachable", svc.Unreachable(s.Holder).Hints[0]
+			return phrase.Sprintf("%s is unreachable", holder), svc.Unreachable(s.Holder).Hints[0]
 		}
-		return holder + " is offline", hint.Ping.For(holder)
+		return phrase.Sprintf("%s is offline", holder), hint.Ping.For(holder)
 	case placement.NotGranted:
 		if s.Holder == svc.Me { // which needs no grant
-			return "the backup disk" + say.Prefixed(" ", s.Pool) + " is not available", hint.PoolList.Remark("mount the disk")
+			return phrase.Sprintf("the backup disk%s is not available", say.Prefixed(" ", s.Pool)), hint.PoolList.Remark("mount the disk")
 		}
-		return holder + " has not granted a usable pool", allow
+		return phrase.Sprintf("%s has not granted a usable pool", holder), allow
 	case placement.ShareRefused:
-		return holder + " does not accept this share", allow.With("--add-share", g.Share.Name)
+		return phrase.Sprintf("%s does not accept this share", holder), allow.With("--add-share", g.Share.Name)
 	case placement.PartRefused:
-		return "the grant on " + holder + " is for exact names and does not include nested subvolumes; list each one",
+		return phrase.Sprintf("the grant on %s is for exact names and does not include nested subvolumes; list each one", holder),
 			allow.With("--add-share", g.Share.Name)
 	case placement.NoRoom:
-		return holder + " has no room for ~" + quantity.IEC.Size(g.Share.Size), hint.PoolList.With("--on", holder)
+		return phrase.Sprintf("%s has no room for ~%s", holder, quantity.IEC.Size(g.Share.Size)), hint.PoolList.With("--on", holder)
 	case placement.SamePool:
-		return "the share is in pool " + s.Pool + " itself, and a copy needs another disk",
+		return phrase.Sprintf("the share is in pool %s itself, and a copy needs another disk", s.Pool),
 			hint.PolicyShow.For(g.Policy).Remark("name another target, or exclude the share, with policy edit")
 	case placement.KeysInShare:
 		return "it contains the keys of btrmesh, so only a vault may get a copy of it",
 			hint.TaskArchive.For(s.Task)
 	case placement.Failed:
 		failure := problem.AsError(s.Err)
-		return strings.TrimSuffix(failure.Msg, "."), hint.First(failure.Hints...)
+		return failure.Msg.Clause(), hint.First(failure.Hints...)
 	default:
 		return "no further appliance is available", svc.furtherPlaceHint(g)
 	}

@@ -6,6 +6,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -53,6 +54,11 @@ func (svc *Service) Place(c inventory.Copy) string {
 	return svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
 }
 
+// PlaceName is like Place, for a sentence.
+func (svc *Service) PlaceName(c inventory.Copy) phrase.Text {
+	return phrase.PlaceFor(svc.Name(), svc.Place(c))
+}
+
 // ShareCondition explains why a share is at risk. It is zero for a share that is not.
 func (svc *Service) ShareCondition(p health.Protection) control.Condition {
 	if p.Severity == health.OK {
@@ -64,13 +70,13 @@ func (svc *Service) ShareCondition(p health.Protection) control.Condition {
 	}
 	code, subject := "share."+string(p.Status), source+":"+p.PoolName+":"+p.Name
 	if t, ignoresAll := p.IgnoringTask(); ignoresAll {
-		return Condition(code, subject, Level(p.Severity), svc.Adviser.Next(p),
-			"%s has an empty copy on %s:%s, because the patterns leave out every file.", name, source, t.TargetPool)
+		return ConditionAt(Level(p.Severity), code, phrase.Of(subject), svc.Adviser.Next(p),
+			"%s has an empty copy on %s, because the patterns leave out every file.", name, phrase.Place(source, t.TargetPool))
 	}
 	if problem, fix := svc.goalProblem(p); problem != "" {
-		return Condition(code, subject, Level(p.Severity), hint.List{fix}, "%s: %s.", name, problem)
+		return ConditionAt(Level(p.Severity), code, phrase.Of(subject), hint.List{fix}, "%s: %s.", name, problem)
 	}
-	return Condition(code, subject, Level(p.Severity), svc.Adviser.Next(p), "%s %s.", name, svc.shareProblem(p))
+	return ConditionAt(Level(p.Severity), code, phrase.Of(subject), svc.Adviser.Next(p), "%s %s.", name, svc.shareProblem(p))
 }
 
 // SourceName names the appliance of a share in a sentence. For one that was never a member, the copies tell the name.
@@ -88,34 +94,34 @@ func (svc *Service) lastSeen(c health.Copy) string {
 	return "offline, last seen " + quantity.Ago(svc.Now().Sub(c.ObservedAt))
 }
 
-func (svc *Service) shareProblem(p health.Protection) string {
+func (svc *Service) shareProblem(p health.Protection) phrase.Text {
 	best := p.BestCopy()
 	switch p.Status {
 	case health.Pending:
-		return "is waiting for " + svc.Peers.NameOf(p.MainTask().Target) + " to confirm its first copy"
+		return phrase.Sprintf("is waiting for %s to confirm its first copy", svc.Peers.NameOf(p.MainTask().Target))
 	case health.Late:
-		text := "has no current copy: the newest is on " + svc.Place(best.Copy)
+		text := phrase.Sprintf("has no current copy: the newest is on %s", svc.PlaceName(best.Copy))
 		if !best.AsOf.IsZero() {
-			text += " and " + quantity.Duration(best.Age.Round(time.Second)) + " old"
+			text += phrase.Sprintf(" and %s old", quantity.Duration(best.Age.Round(time.Second)))
 		}
 		if best.Offline {
-			text += " (" + svc.lastSeen(best) + ")"
+			text += phrase.Sprintf(" (%s)", svc.lastSeen(best))
 		}
 		if best.LacksChange() {
 			text += ", and a run has failed to copy the later changes"
 		}
-		return text + svc.refusalNote(p)
+		return phrase.Sprintf("%s%s", text, svc.refusalNote(p))
 	case health.Offline:
 		lost := p.OfflineCopy()
-		return "has its copy on " + svc.Place(lost.Copy) + ", which is " + svc.lastSeen(lost)
+		return phrase.Sprintf("has its copy on %s, which is %s", svc.PlaceName(lost.Copy), svc.lastSeen(lost))
 	case health.Incomplete:
 		if len(p.Omits) == 0 {
-			return "is only partly replicated: its copy on " + svc.Place(best.Copy) +
-				" lacks the nested subvolumes " + btrfs.Some(best.Missing)
+			return phrase.Sprintf("is only partly replicated: its copy on %s lacks the nested subvolumes %s",
+				svc.PlaceName(best.Copy), btrfs.Some(best.Missing))
 		}
-		return "is only partly replicated: no task copies the nested subvolumes " + btrfs.Some(p.Omits)
+		return phrase.Sprintf("is only partly replicated: no task copies the nested subvolumes %s", btrfs.Some(p.Omits))
 	case health.Uncovered:
-		return "is replicated, but its copies lack the files at " + shell.Plain(btrfs.Some(p.Uncovered))
+		return phrase.Sprintf("is replicated, but its copies lack the files at %s", shell.Plain(btrfs.Some(p.Uncovered)))
 	case health.NewerWork:
 		return "continues from a state that lacks newer work"
 	case health.MassChange:
@@ -123,23 +129,25 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Restoring:
 		return "is only partly restored: its rollback or failback has not finished"
 	case health.Displaced:
-		return "is replicated, but " + p.DisplacedBy() + " has taken its place and has no copy"
+		return phrase.Sprintf("is replicated, but %s has taken its place and has no copy", p.DisplacedBy())
 	case health.Diverged:
-		return "has changes that were never replicated to " + svc.Peers.NameOf(p.MainTask().Target) + ", which took over from it"
+		return phrase.Sprintf("has changes that were never replicated to %s, which took over from it",
+			svc.Peers.NameOf(p.MainTask().Target))
 	case health.Split:
-		return "was also promoted on " + svc.Place(p.Rivals[0]) + ", so two live versions exist; keep one and delete the other"
+		return phrase.Sprintf("was also promoted on %s, so two live versions exist; keep one and delete the other",
+			svc.PlaceName(p.Rivals[0]))
 	case health.SourceOffline:
-		return "cannot be read in pool " + p.PoolName
+		return phrase.Sprintf("cannot be read in pool %s", p.PoolName)
 	case health.SourceDamaged:
 		return "has files that verification could not read"
 	case health.Undecided:
 		return "was replaced by a subvolume that may also belong to another share of that name"
 	case health.Deleted:
 		if outer := p.MainTask().AbsorbedBy; outer != "" {
-			return "is no longer a subvolume; the files now at its path belong to " + outer
+			return phrase.Sprintf("is no longer a subvolume; the files now at its path belong to %s", outer)
 		}
 		if member := svc.Adviser.MovedTo(p); member != "" {
-			return "has moved to " + member + " with its disk, but its old tasks still wait for it"
+			return phrase.Sprintf("has moved to %s with its disk, but its old tasks still wait for it", member)
 		}
 		if svc.Adviser.IsLostWithDisk(p) {
 			return "is missing together with its local snapshots, and has not been recovered"
@@ -147,19 +155,19 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		return "was deleted, or replaced by a new share of the same name"
 	case health.Orphaned:
 		if p.Recovered {
-			return "has been recovered, but nothing continues its copy on " + svc.Place(best.Copy) + " yet"
+			return phrase.Sprintf("has been recovered, but nothing continues its copy on %s yet", svc.PlaceName(best.Copy))
 		}
 		if advice.AwaitsRecovery(p) {
-			return "has not been recovered from " + svc.Place(best.Copy)
+			return phrase.Sprintf("has not been recovered from %s", svc.PlaceName(best.Copy))
 		}
 		if svc.Adviser.HasUnknownOwner(p) {
-			return "has a copy on " + svc.Place(best.Copy) + ", but that appliance is not paired with this one"
+			return phrase.Sprintf("has a copy on %s, but that appliance is not paired with this one", svc.PlaceName(best.Copy))
 		}
 		if p.IntactCopies() > 1 {
-			return "was lost with its appliance; the newest copy is on " + svc.Place(best.Copy)
+			return phrase.Sprintf("was lost with its appliance; the newest copy is on %s", svc.PlaceName(best.Copy))
 		}
-		return "was lost with its appliance; the only copy is on " + svc.Place(best.Copy)
+		return phrase.Sprintf("was lost with its appliance; the only copy is on %s", svc.PlaceName(best.Copy))
 	default:
-		return "has no intact copy" + svc.refusalNote(p)
+		return phrase.Sprintf("has no intact copy%s", svc.refusalNote(p))
 	}
 }

@@ -5,22 +5,21 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/stream/wire"
 )
-
-// CodeIncompatible is the code of an IncompatibleCondition.
-const CodeIncompatible = "appliance.incompatible"
 
 // IncompatibleCondition says which appliance to upgrade so that p and this one can replicate.
 func IncompatibleCondition(p control.Appliance) control.Condition {
 	hints := hint.List{hint.Version.Switch("--all")}
 	if ours := wire.Protocol().Max; p.Protocol > int64(ours) {
-		return Condition(CodeIncompatible, p.Name, control.Degraded, hints,
+		return Condition(warncode.ApplianceIncompatible, phrase.Of(p.Name), hints,
 			"%s speaks protocol %d, this daemon needs %d: upgrade btrmesh on this appliance.", p.Name, p.Protocol, ours)
 	}
-	return Condition(CodeIncompatible, p.Name, control.Degraded, hints,
+	return Condition(warncode.ApplianceIncompatible, phrase.Of(p.Name), hints,
 		"%s (last known version %s) is too old to replicate with this appliance: upgrade btrmesh on %s.",
 		p.Name, cmp.Or(p.Version, "none"), p.Name)
 }

@@ -7,21 +7,20 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/commands/gateways"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/stream"
 	"btrmesh/stream/gateway"
 )
 
-// CodeUnreachable is the code of the condition that Unreachable returns.
-const CodeUnreachable = "appliance.unreachable"
-
 // Unreachable explains why a member that answers the others cannot be reached from here. It has at least one hint.
 func (svc *Service) Unreachable(id certs.ID) control.Condition {
 	name := svc.Peers.NameOf(id)
-	c := Condition(CodeUnreachable, name, control.Degraded, nil, "%s answers other members but cannot be reached from %s.", name, svc.Name())
+	c := Condition(warncode.ApplianceUnreachable, phrase.Of(name), nil, "%s answers other members but cannot be reached from %s.", name, svc.Name())
 	isBehindNAT := svc.Peers.IsLikelyBehindNAT(id)
 	if isBehindNAT {
 		c.Text += " Both are probably behind NAT."
@@ -32,7 +31,7 @@ func (svc *Service) Unreachable(id certs.ID) control.Condition {
 	candidate, hasCandidate := svc.Peers.PossibleGateway()
 	switch {
 	case len(svc.Peers.GatewaysOf(id)) > 0:
-		c.Text += fmt.Sprintf(" No gateway connects them: its TCP port may be closed, or %s may need an upgrade.", name)
+		c.Text += phrase.Sprintf(" No gateway connects them: its TCP port may be closed, or %s may need an upgrade.", name)
 		c.Hints = hint.List{hint.GatewayStatus, svc.On(id, hint.GatewayStatus)}
 	case hasCandidate:
 		c.Hints = hint.List{svc.On(candidate, hint.GatewayOn)}
@@ -79,7 +78,7 @@ func (svc *Service) GatewayLost(g gateways.Used) control.Condition {
 	if !g.IsMember {
 		hints = append(hints, hint.GatewayLeave.For(name).AsLastResort())
 	}
-	return Condition("gateway.lost", name, control.Degraded, hints, "the gateway %s cannot be used: %s.", name, GatewayProblem(g.Problem))
+	return Condition(warncode.GatewayLost, phrase.Of(name), hints, "the gateway %s cannot be used: %s.", name, GatewayProblem(g.Problem))
 }
 
 // GatewayProblem says why a request to a gateway failed.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -50,18 +51,18 @@ func (svc *Service) Replica(r inventory.Replica, tree *sharetree.Tree) control.R
 	held := health.OfReplica(tree, c, now)
 	shown.Health = svc.CopyHealth(held)
 	if source, _ := tree.Member(r.ID.Source); held.Health.State == control.CopyLate && svc.awaitsFirstReport(source.At, c) {
-		shown.Health = control.CopyHealth{State: control.CopyUnknown, Reason: control.ReasonNoReport, Text: r.From + " has not reported yet"}
+		shown.Health = control.CopyHealth{State: control.CopyUnknown, Reason: control.ReasonNoReport, Text: phrase.Sprintf("%s has not reported yet", r.From)}
 	}
 	shown.State = replicaState(shown.Health, shown.Progress != nil)
 	shown.Reason = shown.Health.Text
 	if c.State == inventory.Modified {
-		shown.Reason = "made writable by hand: " + newest.Problem
+		shown.Reason = phrase.Sprintf("made writable by hand: %s", newest.Problem)
 	}
 	if c.State == inventory.Promoted {
-		shown.Reason = "became the share " + r.Promoted.Share + " on " + r.Promoted.At.In(svc.Zone()).Format(time.DateOnly)
+		shown.Reason = phrase.Sprintf("became the share %s on %s", r.Promoted.Share, r.Promoted.At.In(svc.Zone()).Format(time.DateOnly))
 	}
 	if shown.Reason == "" && cmp.Or(r.Label.Name, r.Share) != r.Share {
-		shown.Reason = "the share was renamed to " + r.Label.Name
+		shown.Reason = phrase.Sprintf("the share was renamed to %s", r.Label.Name)
 	}
 	return shown
 }

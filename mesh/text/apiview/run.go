@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
@@ -83,15 +84,15 @@ func latestRecord(stored state.Run, live *runs.Run, isLive bool) state.Run {
 
 // unsettledResult returns the result to show for a run whose outcome was lost in a crash or outage. The
 // next run asks the target; if there will be none, the run counts as failed.
-func (svc *Service) unsettledResult(rec state.Run, peer string) (control.Result, string) {
+func (svc *Service) unsettledResult(rec state.Run, peer string) (control.Result, phrase.Text) {
 	if rec.Side == state.Receive {
-		return control.ResultRunning, "interrupted; the result will be known when pool " + rec.Pool + " is available"
+		return control.ResultRunning, phrase.Sprintf("interrupted; the result will be known when pool %s is available", rec.Pool)
 	}
 	task, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(rec.Task) })
 	if err == nil && !task.Enabled || !svc.Members.Has(rec.Peer) {
-		return control.ResultFailed, "interrupted; the result on " + peer + " is unknown"
+		return control.ResultFailed, phrase.Sprintf("interrupted; the result on %s is unknown", peer)
 	}
-	return control.ResultRunning, "the answer of " + peer + " was lost; the next run asks for it"
+	return control.ResultRunning, phrase.Sprintf("the answer of %s was lost; the next run asks for it", peer)
 }
 
 // ResultOf returns the result of a run as the history shows it.

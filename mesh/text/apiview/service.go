@@ -2,17 +2,18 @@
 package apiview
 
 import (
-	"fmt"
 	"log/slog"
 	"time"
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/progress"
@@ -57,9 +58,14 @@ func New(d Deps) *Service {
 	return &Service{Deps: d, Adviser: advice.Adviser{Me: d.Me, NameOf: d.Peers.NameOf, PathOf: pathOf}}
 }
 
-// Condition returns a condition with a formatted text.
-func Condition(code, subject, level string, hints hint.List, text string, args ...any) control.Condition {
-	return control.Condition{Code: code, Subject: subject, Level: level, Text: fmt.Sprintf(text, args...), Hints: hints}
+// Condition returns a condition with the usual level of its code.
+func Condition(code string, subject phrase.Text, hints hint.List, format string, args ...any) control.Condition {
+	return ConditionAt(warncode.LevelOf(code), code, subject, hints, format, args...)
+}
+
+// ConditionAt is like Condition, for a code that has several levels or is composed.
+func ConditionAt(level, code string, subject phrase.Text, hints hint.List, format string, args ...any) control.Condition {
+	return control.Condition{Code: code, Subject: subject.String(), Level: level, Text: phrase.Sprintf(format, args...), Hints: hints}
 }
 
 // Bytes converts a size for JSON.

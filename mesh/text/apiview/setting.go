@@ -1,6 +1,7 @@
 package apiview
 
 import (
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -11,7 +12,7 @@ import (
 func SettingChanges(before, after task.Settings) []control.Fact {
 	var changes []control.Fact
 	for _, s := range setting.Changed(before, after) {
-		changes = append(changes, control.Fact{Name: s.Name, Text: s.Change(before, after, quantity.IEC)})
+		changes = append(changes, control.Fact{Name: s.Name, Text: phrase.Of(s.Change(before, after, quantity.IEC))})
 	}
 	return changes
 }

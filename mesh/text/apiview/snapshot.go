@@ -9,11 +9,13 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/verify"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
 )
@@ -33,7 +35,7 @@ func (svc *Service) Snapshots(list []snapshots.Snapshot) []control.Snapshot {
 func (svc *Service) snapshotCopy(c snapshots.Copy) control.SnapshotCopy {
 	shown := control.SnapshotCopy{
 		Appliance: svc.Peers.NameOf(c.Holder), Self: c.Holder == svc.Me, Pool: c.Pool, Replica: c.Replica,
-		KeptBy: c.KeptBy, Problem: c.Problem, Alarm: string(c.Alarm), MissingParts: c.MissingParts,
+		KeptBy: c.KeptBy, Problem: phrase.Of(c.Problem), Alarm: string(c.Alarm), MissingParts: c.MissingParts,
 	}
 	switch c.Condition {
 	case model.Damaged:
@@ -72,7 +74,7 @@ func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.S
 		case o.Overruled:
 			warning = o.Snapshot + " may be the last copy of its share"
 		}
-		shown.Warnings = append(shown.Warnings, warning)
+		shown.Warnings = append(shown.Warnings, phrase.Of(warning))
 	}
 	return shown
 }
@@ -105,7 +107,7 @@ func (svc *Service) PinChange(subject string, c snapshots.Change, terms control.
 		}
 	}
 	for _, gap := range c.Gaps {
-		shown.Warnings = append(shown.Warnings, fmt.Sprintf("the pin does not cover %s:%s: %s", gap.Appliance, gap.Pool, gap.Reason))
+		shown.Warnings = append(shown.Warnings, phrase.Sprintf("the pin does not cover %s: %s", phrase.Place(gap.Appliance, gap.Pool), gap.Reason))
 	}
 	return shown
 }
@@ -115,12 +117,12 @@ func (svc *Service) UnpinChange(subject string, c snapshots.Change) control.Snap
 	shown := svc.SnapshotChange(subject, c)
 	for _, held := range c.Copies {
 		if slices.ContainsFunc(held.Pins, func(p model.Pin) bool { return p.Kind == model.PinManual }) {
-			shown.Warnings = append(shown.Warnings, fmt.Sprintf("its copy in %s:%s stays pinned", svc.Peers.NameOf(held.Holder), held.Pool))
+			shown.Warnings = append(shown.Warnings, phrase.Sprintf("its copy in %s stays pinned", phrase.Place(svc.Peers.NameOf(held.Holder), held.Pool)))
 			shown.Hints = append(shown.Hints, svc.On(held.Holder, hint.SnapshotUnpin.For(held.Replica, c.Snapshots[0])))
 		}
 	}
 	for _, gap := range c.Gaps {
-		shown.Warnings = append(shown.Warnings, fmt.Sprintf("any pin in %s:%s stays: %s", gap.Appliance, gap.Pool, gap.Reason))
+		shown.Warnings = append(shown.Warnings, phrase.Sprintf("any pin in %s stays: %s", phrase.Place(gap.Appliance, gap.Pool), gap.Reason))
 	}
 	return shown
 }
@@ -136,7 +138,7 @@ func pinCommand(address, snapshot string, terms control.PinTerms) hint.Hint {
 // DeletionPlan renders the dry run of a deletion.
 func DeletionPlan(c control.SnapshotChange) *control.Plan {
 	count := quantity.Count(int64(len(c.Snapshots)), "snapshot")
-	p := &control.Plan{Would: fmt.Sprintf("delete %s of %s on %s", count, c.Share, c.Appliance)}
+	p := &control.Plan{Would: phrase.Sprintf("delete %s of %s on %s", count, c.Share, c.Appliance)}
 	for _, name := range c.Snapshots {
 		p.Actions = append(p.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: name})
 	}
@@ -156,9 +158,9 @@ func Verification(r verify.Result) *control.Verification {
 		})
 	}
 	for _, s := range r.Modified {
-		shown.Spoilt = append(shown.Spoilt, Condition("replica.snapshot_spoilt", s.Name, control.Note,
+		shown.Spoilt = append(shown.Spoilt, Condition(warncode.ReplicaSnapshotSpoilt, phrase.Of(s.Name),
 			hint.List{hint.Shell("sudo btrfs subvolume delete %s", s.Path).Intro("when you no longer need it")},
-			"the older snapshot %s changed after it was received: %s. The newest is intact.", s.Name, s.Problem))
+			"the older snapshot %s changed after it was received: %s. The newest is intact.", phrase.Snapshot(s.Name), s.Problem))
 	}
 	return shown
 }

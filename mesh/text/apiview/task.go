@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
@@ -158,11 +159,11 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	if part, pending := svc.pendingPart(t); pending {
 		shown.Phase = task.HandingOver
 		shown.State = control.StateWaiting
-		shown.Reason = "the handover of " + part.Share + " is not complete"
+		shown.Reason = phrase.Sprintf("the handover of %s is not complete", part.Share)
 		shown.Hints = hint.List{repeatHandover(t, shown.Target)}
 	}
 	if missing && t.Failures == 0 && !running {
-		shown.Reason = "the replica is missing on " + shown.Target
+		shown.Reason = phrase.Sprintf("the replica is missing on %s", shown.Target)
 	}
 	scanned, _ := tree.Writer(entry.Route())
 	if missing && scanned.Drift == inventory.Replaced && shown.Code == problem.CodeNoCommonSnapshot {
@@ -175,11 +176,11 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
-		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, problem.CodePeerRemoved
+		shown.State, shown.Reason, shown.Code = control.StateRefused, phrase.Sprintf("%s was %s", shown.Target, how), problem.CodePeerRemoved
 		shown.Hints = svc.removedTargetHints(t)
 		shown.Failure = nil
 	}
-	if reasonIsStep := shown.Reason != "" && shown.Reason == step.Reason; reasonIsStep {
+	if reasonIsStep := shown.Reason != "" && shown.Reason.String() == step.Reason; reasonIsStep {
 		shown.QueuePosition = step.Position
 		shown.ReasonHasNextAt = step.Kind == plan.Wait && !step.Until.IsZero()
 	}
@@ -250,16 +251,16 @@ func (svc *Service) lastEnded(t state.Task) *state.Run {
 
 // TaskState says what the scheduler does with a task, and why. A current obstacle takes precedence
 // over an earlier failure.
-func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, string) {
+func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, phrase.Text) {
 	if step.Running && !running { // the run has ended since the plan was made
 		step = plan.Step{}
 	}
 	held := step.Kind == plan.Wait && (step.Until.IsZero() || t.Busy != "") // it waits for an event, not for a time
 	failed := t.Failures > 0 && last != nil && !held
-	why := step.Reason
+	why := phrase.Of(step.Reason)
 	switch {
 	case t.Busy != "":
-		why = t.Busy
+		why = phrase.Of(t.Busy)
 	case failed:
 		// An interrupted run stays open until the target says how it ended, so last may be an earlier success.
 		why = cmp.Or(runs.ReasonOf(*last), "its last run was interrupted, and is retried automatically")
@@ -272,7 +273,7 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 	case failed && inventory.FaultOf(*last).IsRefusal():
 		return control.StateRefused, why
 	case step.Kind == plan.Pause && (!known || !plan.Late(lag, every)):
-		return control.StatePaused, strings.TrimPrefix(step.Reason, "paused ")
+		return control.StatePaused, phrase.Of(strings.TrimPrefix(step.Reason, "paused "))
 	case known && plan.Late(lag, every) && t.MayBeAway() && failed:
 		return control.StateFailed, why
 	case known && plan.Late(lag, every) && t.MayBeAway() && !health.IsOverdue(lag, t.Settings):

@@ -48,7 +48,7 @@ func TestTaskState(t *testing.T) {
 	} {
 		task := state.Task{Settings: control.TaskSettings{EverySeconds: 600}, Enabled: !c.disabled, Progress: state.Progress{Failures: c.failures}}
 		got, why := TaskState(task, c.running, c.lag, !c.unknown, c.last, c.step)
-		if got != c.want || why != c.why {
+		if got != c.want || why.String() != c.why {
 			t.Errorf("%s: %s %q, want %s %q", name, got, why, c.want, c.why)
 		}
 	}

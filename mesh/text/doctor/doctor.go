@@ -8,12 +8,14 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/replication/vaultjobs"
 	"btrmesh/mesh/text/apiview"
@@ -62,8 +64,8 @@ var checks = []check{
 	{name: "udp-buffers", probe: checkBuffers},
 	{name: "clock", codes: []string{"clock."}, probe: checkClock},
 	{name: "port", codes: []string{"address."}},
-	{name: "service", codes: []string{warning.CodeServiceOff}},
-	{name: "members", codes: []string{"appliance.removed", "appliance.rejects", "appliance.duplicate", "removal."}},
+	{name: "service", codes: []string{warncode.ServiceOff}},
+	{name: "members", codes: []string{warncode.ApplianceRemoved, warncode.ApplianceRejects, warncode.ApplianceDuplicate, "removal."}},
 	{name: "gateways", codes: []string{"gateway."}},
 	{name: "reach", probe: (*Service).checkReach},
 	{name: "data", probe: (*Service).probeTransfer},
@@ -71,16 +73,16 @@ var checks = []check{
 	{
 		name: "grants",
 		codes: []string{
-			warning.CodeOf(problem.CodeNotGranted), warning.CodeOf(problem.CodePoolNotFound),
-			warning.CodeOf(problem.CodeQuotaExceeded),
+			warncode.RefusedTask(problem.CodeNotGranted), warncode.RefusedTask(problem.CodePoolNotFound),
+			warncode.RefusedTask(problem.CodeQuotaExceeded),
 			apiview.CodeOfRefusal(control.ReasonNotGranted), apiview.CodeOfRefusal(control.ReasonQuota),
 		},
 	},
 	{
 		name: "base",
 		codes: []string{
-			warning.CodeOf(problem.CodeNoCommonSnapshot), warning.CodeOf(problem.CodeReplicaModified),
-			warning.CodeOf(problem.CodeReplicaPromoted),
+			warncode.RefusedTask(problem.CodeNoCommonSnapshot), warncode.RefusedTask(problem.CodeReplicaModified),
+			warncode.RefusedTask(problem.CodeReplicaPromoted),
 		},
 	},
 	{name: "late", codes: []string{"task."}},
@@ -191,7 +193,7 @@ func protectionFindings(st control.Status) []control.Condition {
 	if st.Verdict.Level != control.Degraded && st.Verdict.Level != control.Critical {
 		return nil
 	}
-	headline := control.Condition{Level: st.Verdict.Level, Text: st.Verdict.Text + ".", Hints: hint.List{hint.Status}}
+	headline := control.Condition{Level: st.Verdict.Level, Text: phrase.Sprintf("%s.", st.Verdict.Text), Hints: hint.List{hint.Status}}
 	return append([]control.Condition{headline}, byCause(seq.Filter(st.Warnings, func(c control.Condition) bool {
 		return strings.HasPrefix(c.Code, "share.") && c.Level != control.Note
 	}))...)

@@ -15,7 +15,7 @@ func TestCheckSupervision_SystemdEnvironment(t *testing.T) {
 		t.Setenv("WATCHDOG_USEC", env[1])
 		found := checkSupervision(nil, t.Context(), nil)
 		if says == "" && len(found) != 0 ||
-			says != "" && (len(found) != 1 || !strings.HasPrefix(found[0].Text, says) || len(found[0].Hints) == 0) {
+			says != "" && (len(found) != 1 || !strings.HasPrefix(found[0].Text.String(), says) || len(found[0].Hints) == 0) {
 			t.Errorf("%q: %+v", env, found)
 		}
 	}

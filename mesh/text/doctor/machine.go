@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 )
 
@@ -53,7 +53,7 @@ func bufferConditions(dir string) (list []control.Condition) {
 		} else if n < udpBufferBytes {
 			list = append(list, control.Condition{
 				Level: control.Degraded,
-				Text: fmt.Sprintf("net.core.%s is %d, below %d. This limits throughput above 1 Gbit/s.", name, n,
+				Text: phrase.Sprintf("net.core.%s is %d, below %d. This limits throughput above 1 Gbit/s.", name, n,
 					udpBufferBytes),
 				Hints: hint.List{hint.Generate.For("sysctl").Redirected("| sudo tee /etc/sysctl.d/60-btrmesh.conf").Then(hint.Shell("sudo sysctl --system"))},
 			})

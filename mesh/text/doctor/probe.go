@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
@@ -24,7 +24,7 @@ import (
 // notChecked is the warning for a check that could not be made. Such a check never passes.
 func notChecked(subject, reason string, fix hint.Hint) control.Condition {
 	return control.Condition{
-		Level: control.Degraded, Text: fmt.Sprintf("cannot check %s: %s.", subject, reason), Hints: hint.List{fix},
+		Level: control.Degraded, Text: phrase.Sprintf("cannot check %s: %s.", subject, reason), Hints: hint.List{fix},
 	}
 }
 
@@ -61,9 +61,9 @@ func (svc *Service) describePath(name string, seen peers.View) *control.Conditio
 	_, gateway := svc.View.Path(seen.Via)
 	switch {
 	case gateway != "":
-		return &control.Condition{Level: control.Note, Text: fmt.Sprintf("%s is connected via %s, which carries all of its data.", name, gateway)}
+		return &control.Condition{Level: control.Note, Text: phrase.Sprintf("%s is connected via %s, which carries all of its data.", name, gateway)}
 	case seen.Punched:
-		return &control.Condition{Level: control.Note, Text: name + " has a direct connection through NAT; a gateway only sets it up."}
+		return &control.Condition{Level: control.Note, Text: phrase.Sprintf("%s has a direct connection through NAT; a gateway only sets it up.", name)}
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (svc *Service) probeTransfer(ctx context.Context, others []control.Applianc
 		}
 		return &control.Condition{
 			Level: control.Critical,
-			Text:  fmt.Sprintf("%s answers, but data transfer over %s fails. The network may be dropping large packets.", p.Name, kind),
+			Text:  phrase.Sprintf("%s answers, but data transfer over %s fails. The network may be dropping large packets.", p.Name, kind),
 			Hints: hint.List{
 				hint.Ping.For(p.Name).Switch("--data"),
 				hint.ApplianceLanes.For(p.Name, otherThan(kind).String()),
@@ -161,7 +161,7 @@ func versionConditions(svc *Service, _ context.Context, others []control.Applian
 		} else if p.Protocol < int64(wire.Protocol().Max) {
 			list = append(list, control.Condition{
 				Level: control.Degraded,
-				Text:  p.Name + " runs " + p.Version + ", which is older than the local version " + svc.Build + ".",
+				Text:  phrase.Sprintf("%s runs %s, which is older than the local version %s.", p.Name, p.Version, svc.Build),
 				Hints: hint.List{hint.Say("upgrade %s", p.Name)},
 			})
 		}

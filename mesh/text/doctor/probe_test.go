@@ -24,7 +24,7 @@ func TestDoctor_ImpossibleCheckIsNotAPass(t *testing.T) {
 		"peer offline":    new(Service).probeTransfer(t.Context(), offline),
 		"version unknown": versionConditions(new(Service), t.Context(), offline),
 	} {
-		if len(found) == 0 || found[0].Level != control.Degraded || !strings.HasPrefix(found[0].Text, "cannot check") {
+		if len(found) == 0 || found[0].Level != control.Degraded || !strings.HasPrefix(found[0].Text.String(), "cannot check") {
 			t.Errorf("%s: got %+v, want a warning that the check was not made", name, found)
 		}
 	}

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/mesh/text/apiview"
-	"btrmesh/mesh/text/warning"
 	"btrmesh/vault/s3"
 )
 
@@ -27,18 +28,18 @@ func (svc *Service) AskVaults(ctx context.Context, req control.DoctorRequest) {
 
 // isExaminedAgain reports whether checkVaults replaces a condition with a current finding.
 func isExaminedAgain(c control.Condition) bool {
-	return slices.Contains([]string{apiview.CodeVaultExposed, apiview.CodeVaultLifecycle, apiview.CodeVaultLocks, warning.CodeVaultSlow}, c.Code)
+	return slices.Contains([]string{warncode.VaultExposed, warncode.VaultLifecycle, warncode.VaultLocksExpire, warncode.VaultSlow}, c.Code)
 }
 
 // checkVaults says for each vault whether it would survive an attacker who controls this appliance.
 func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (list []control.Condition) {
 	for _, v := range svc.VaultJobs.Vaults.All() {
 		if svc.VaultJobs.IsFull(v) {
-			list = append(list, apiview.Condition("vault.full", v.PoolName(), control.Degraded, hint.List{hint.Space},
+			list = append(list, apiview.Condition(warncode.VaultFull, phrase.Of(v.PoolName()), hint.List{hint.Space},
 				"vault %s is full.", v.Name()))
 		}
 		if v.LacksSync() {
-			list = append(list, apiview.Condition("vault.unsynced", v.PoolName(), control.Note, nil,
+			list = append(list, apiview.Condition(warncode.VaultUnsynced, phrase.Of(v.PoolName()), nil,
 				"vault %s %s.", v.Name(), apiview.UnsyncedRisk))
 		}
 		if v.View().IsOpen() { // another finding covers the others
@@ -50,7 +51,7 @@ func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (lis
 
 func vaultFindings(ctx context.Context, v *vaultpool.Vault) []control.Condition {
 	finding := func(level, format string, args ...any) control.Condition {
-		return apiview.Condition(apiview.CodeVaultExposed, v.PoolName(), level, nil, "vault %s %s.", v.Name(), fmt.Sprintf(format, args...))
+		return apiview.ConditionAt(level, warncode.VaultExposed, phrase.Of(v.PoolName()), nil, "vault %s %s.", v.Name(), fmt.Sprintf(format, args...))
 	}
 	if v.IsSlow() || v.Status().IsQuestioned() {
 		return []control.Condition{finding(control.Degraded, "cannot be examined: %v", stall.ErrLate)}
@@ -86,7 +87,7 @@ func judgeUnversioned(v *vaultpool.Vault) (level, text string) {
 	case !hasTerms:
 		return control.Degraded, "cannot be examined: your friend's appliance has not answered yet"
 	case terms.MinKeep < 24*time.Hour:
-		return control.Degraded, "could be destroyed by an attacker on this appliance: ask your friend for a longer --min-keep"
+		return control.Degraded, "could be destroyed by an attacker on this appliance: ask your friend to keep deleted files for longer"
 	}
 	return control.Note, "survives an attacker on this appliance: your friend keeps deleted files for " + quantity.InWords(terms.MinKeep)
 }

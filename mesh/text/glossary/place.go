@@ -5,8 +5,10 @@ package glossary
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 )
 
 // Vault names a vault for the owner of the appliance self: "cloud", or "cloud of nas-b" if another appliance writes it.
@@ -44,7 +46,6 @@ type Appliance struct {
 type Glossary struct {
 	Self       string               // the appliance whose owner reads the text
 	Appliances map[string]Appliance // by the name that the daemon uses
-	Shares     func() []string      // may be nil
 }
 
 // Appliance names an appliance for a page.
@@ -86,4 +87,26 @@ func (g Glossary) Replica(address string) string {
 		return share + " from " + g.Appliance(source) + " in " + vault
 	}
 	return share + " from " + g.Appliance(source)
+}
+
+const snapshotLayout = "20060102T150405Z"
+
+// ForPage describes the terms of a text. when formats the time of a snapshot.
+func (g Glossary) ForPage(text phrase.Text, when func(time.Time) string) string {
+	return text.Render(func(term phrase.Term) string {
+		switch term.Kind {
+		case phrase.KindPlace:
+			return g.Place(term.Value)
+		case phrase.KindReplica:
+			return g.Replica(term.Value)
+		case phrase.KindSnapshot:
+			if taken, err := time.Parse(snapshotLayout, term.Value); err == nil {
+				return "from " + when(taken)
+			}
+		case phrase.KindOption:
+			return term.Description
+		case phrase.KindPool:
+		}
+		return term.String()
+	})
 }

@@ -2,10 +2,10 @@ package say
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -96,31 +96,31 @@ func (s Style) Removal(r *control.Removal) string {
 func Removing(r control.RemovalPreview) []control.Fact {
 	facts := []control.Fact{{
 		Name: "members",
-		Text: quantity.Count(int64(len(r.Members)), "appliance") + " left: " + strings.Join(r.Members, ", "),
+		Text: phrase.Sprintf("%s left: %s", quantity.Count(int64(len(r.Members)), "appliance"), strings.Join(r.Members, ", ")),
 	}}
 	for _, f := range []struct {
 		name, format string
 		list         []string
 	}{
-		{"admitted", "%s (admitted by " + r.Appliance + ") would stay unless named with --also", r.Admitted},
+		{"admitted", "%s (admitted by " + r.Appliance + ") would stay unless it is named too", r.Admitted},
 		{"also", "%s would be removed with it", r.Also},
 		{"tasks", "%s would stop running", r.Tasks},
 		{"replicas", "%s would be kept but no longer updated", r.Replicas},
 		{"held", "the pending removal by %s would be approved", r.Held},
 	} {
 		if len(f.list) > 0 {
-			facts = append(facts, control.Fact{Name: f.name, Text: fmt.Sprintf(f.format, strings.Join(f.list, ", "))})
+			facts = append(facts, control.Fact{Name: f.name, Text: phrase.Sprintf(f.format, strings.Join(f.list, ", "))})
 		}
 	}
 	return append(facts, control.Fact{Name: "way back", Text: "rejoining requires a new identity and a new invite"})
 }
 
 // Silence describes an unreachable appliance and the age of its cached data, or why a pool is unreadable.
-func Silence(one problem.Silence, now time.Time) string {
+func Silence(one problem.Silence, now time.Time) phrase.Text {
 	if one.Pool != "" {
-		return one.Appliance + ": " + one.Reason + "."
+		return phrase.Sprintf("%s: %s.", one.Appliance, one.Reason)
 	}
-	why := ""
+	why := phrase.Text("")
 	if one.Reason != "" {
 		why = " (" + one.Reason + ")"
 	}
@@ -128,5 +128,5 @@ func Silence(one problem.Silence, now time.Time) string {
 	if !one.AsOf.IsZero() {
 		shown = "showing its data as of " + quantity.Ago(now.Sub(one.AsOf))
 	}
-	return fmt.Sprintf("%s did not answer%s; %s.", one.Appliance, why, shown)
+	return phrase.Sprintf("%s did not answer%s; %s.", one.Appliance, why, shown)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 )
 
@@ -23,7 +24,7 @@ func TestShareOperation_ListsOnlyExceptionsInTheTable(t *testing.T) {
 		c.part.Share = "photos/raw"
 		o := control.ShareOperation{Shares: []control.ShareChange{{Share: "photos", Path: "/live", Snapshot: "1", TakenAt: taken}}}
 		o.Restore = &control.RestorePlan{Parts: []control.RestorePart{{Share: "photos", Action: control.PartCreate, TakenAt: taken}, c.part}}
-		text := strings.Join(Style{}.ShareOperation(o, true), "\n")
+		text := strings.Join(phrase.Strings(Style{}.ShareOperation(o, true)), "\n")
 		if strings.Count(text, "photos ") != 1 || strings.Contains(text, "photos/raw") != c.isListed {
 			t.Errorf("%s:\n%s", name, text)
 		}
@@ -37,7 +38,7 @@ func TestNewCopies_StatesEachChoiceOnce(t *testing.T) {
 		{Share: "photos/raw", PartOf: "photos", Target: "nas-b:tank", EstimateBytes: 4, Reason: "it is a part"},
 		{Share: "photos", Target: "nas-a:vault/usb", EstimateBytes: 2, Reason: "second"},
 	}))
-	if want := []string{"docs, photos → nas-b:tank, ~7 B (first)", "photos → usb, ~2 B (second)"}; !slices.Equal(got, want) {
+	if want := []string{"docs, photos → nas-b:tank, ~7 B (first)", "photos → usb, ~2 B (second)"}; !slices.Equal(phrase.Strings(got), want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -52,7 +53,7 @@ func TestKeptAnywhere(t *testing.T) {
 		"damaged in nas-b:tank": {routine, {Appliance: "nas-b", Pool: "tank", Problem: "damaged"}},
 		"nas-b:tank lacks raw":  {routine, {Appliance: "nas-b", Pool: "tank", MissingParts: []string{"raw"}}},
 	} {
-		if got := (Style{}).KeptAnywhere(copies); got != want {
+		if got := (Style{}).KeptAnywhere(copies); got.String() != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 )
 
@@ -23,7 +24,7 @@ func GivingUp(g *control.GivenUp) (facts []control.Fact) {
 		if more := len(list) - maxGivenUp; more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		facts = append(facts, control.Fact{Name: name, Text: fmt.Sprintf(format, names)})
+		facts = append(facts, control.Fact{Name: name, Text: phrase.Sprintf(format, names)})
 	}
 	add("archived", "%s; no snapshot is deleted", g.Archived)
 	add("policies", "%s: only the other places remain", g.EditedPolicies)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -23,11 +24,11 @@ func (s Style) EditedHistory(h *control.HistoryChange) (facts []control.Fact) {
 	for _, at := range byPlace(h) {
 		sentences := slices.Concat(s.changedSettings(at), keptSettings(at), laterDeletions(at))
 		if len(sentences) > 0 {
-			facts = append(facts, control.Fact{Name: glossary.Address(s.Self, at.place), Text: strings.Join(sentences, " ")})
+			facts = append(facts, control.Fact{Name: glossary.Address(s.Self, at.place), Text: phrase.Of(strings.Join(sentences, " "))})
 		}
 		for _, c := range at.edits() {
 			if !c.Settings.Hint.IsZero() && len(hints) < maxHistoryLines {
-				hints = append(hints, control.Fact{Name: "hint", Text: "to change that of " + c.share + " too: " + c.Settings.Hint.String()})
+				hints = append(hints, control.HintFact("hint", c.Settings.Hint.Introf("to change that of %s too", c.share)))
 			}
 		}
 	}
@@ -257,7 +258,7 @@ func changesHistory(c control.SettingsChange) bool {
 func (s Style) Exceptions(p control.Policy) (facts []control.Fact) {
 	for _, e := range p.Exceptions {
 		text := cmp.Or(e.Share, "all shares") + " → " + glossary.Address(s.Self, e.Place) + ": " + OwnSettings(e)
-		facts = append(facts, control.Fact{Name: "exception", Text: text})
+		facts = append(facts, control.Fact{Name: "exception", Text: phrase.Of(text)})
 	}
 	return facts
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -32,7 +33,7 @@ func IgnoredFiles(files *control.IgnoredFiles, size func(int64) string) (facts [
 			amount = "keeps " + amount
 		}
 		text := cmp.Or(rule.Pattern, ignore.CachesRule) + ": " + amount + Prefixed(" in ", IgnoredFolders(rule))
-		facts = append(facts, control.Fact{Name: "ignore", Text: text})
+		facts = append(facts, control.Fact{Name: "ignore", Text: phrase.Of(text)})
 	}
 	return facts
 }

@@ -1,9 +1,9 @@
 package say
 
 import (
-	"fmt"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
@@ -24,31 +24,31 @@ func Loads(c control.PolicyChange, words LoadWords) (facts []control.Fact) {
 		}
 		duration := "about " + words.Span(quantity.Seconds(load.EstimateSeconds)) + " at the limit" + Prefixed(", with the window ", c.Policy.Window)
 		facts = append(facts,
-			control.Fact{Name: "limit", Text: words.limit(load, c.Policy.LimitBytesPerSecond)}, control.Fact{Name: "takes", Text: duration})
+			control.Fact{Name: "limit", Text: words.limit(load, c.Policy.LimitBytesPerSecond)}, control.Fact{Name: "takes", Text: phrase.Of(duration)})
 	}
 	return facts
 }
 
-func (w LoadWords) total(load control.PlaceLoad) string {
-	amount := "about " + w.Size(load.EstimateBytes) + " to " + w.Place(load.Target)
+func (w LoadWords) total(load control.PlaceLoad) phrase.Text {
+	amount := phrase.Sprintf("about %s to %s", w.Size(load.EstimateBytes), phrase.PlaceAt(w.Place(load.Target)))
 	switch {
 	case load.RoomBytes == nil:
 		return amount + "; its free space is unknown"
 	case load.TooSmall:
-		return amount + "; does not fit into the " + w.Size(*load.RoomBytes) + " available"
+		return phrase.Sprintf("%s; does not fit into the %s available", amount, w.Size(*load.RoomBytes))
 	}
-	return amount + "; fits into the " + w.Size(*load.RoomBytes) + " available"
+	return phrase.Sprintf("%s; fits into the %s available", amount, w.Size(*load.RoomBytes))
 }
 
-func (w LoadWords) limit(load control.PlaceLoad, perTask int64) string {
+func (w LoadWords) limit(load control.PlaceLoad, perTask int64) phrase.Text {
 	rate := w.Size(load.LimitBytesPerSecond) + "/s"
 	switch {
 	case load.LimitBytesPerSecond == load.PlaceLimitBytesPerSecond:
-		return rate + " for all copies to " + w.Place(load.Target)
+		return phrase.Sprintf("%s for all copies to %s", rate, phrase.PlaceAt(w.Place(load.Target)))
 	case load.ParallelTasks == 1:
-		return rate + " for each share; further shares add to that"
+		return phrase.Sprintf("%s for each share; further shares add to that", rate)
 	}
-	return fmt.Sprintf("%s/s for each share, which adds up to %s with %d at a time", w.Size(perTask), rate, load.ParallelTasks)
+	return phrase.Sprintf("%s/s for each share, which adds up to %s with %d at a time", w.Size(perTask), rate, load.ParallelTasks)
 }
 
 // historyFacts says how far back the copies of a policy will reach.
@@ -64,5 +64,5 @@ func historyFacts(p control.Protected) []control.Fact {
 	case span > 0:
 		text = "each copy will reach back about " + quantity.InWords(span)
 	}
-	return []control.Fact{{Name: "history", Text: text}}
+	return []control.Fact{{Name: "history", Text: phrase.Of(text)}}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
@@ -43,7 +44,7 @@ func (at placeChanges) isUnknown() bool {
 func (s Style) unreadPlaces(h *control.HistoryChange, consequence string) (facts []control.Fact) {
 	for _, at := range byPlace(h) {
 		if at.isUnknown() {
-			facts = append(facts, control.Fact{Name: "unknown", Text: glossary.Address(s.Self, at.place) + " cannot be read, so " + consequence})
+			facts = append(facts, control.Fact{Name: "unknown", Text: phrase.Sprintf("%s cannot be read, so %s", glossary.Address(s.Self, at.place), consequence)})
 		}
 	}
 	return facts
@@ -61,7 +62,7 @@ func (s Style) lostPeriods(h *control.HistoryChange, name, verb string) (facts [
 			periods[share.Share] = *share.Gone
 		}
 		if text := s.lostSentences(share, verb); text != "" && !isToldWithWhole {
-			fact := control.Fact{Name: name, Text: share.Share + ": " + text}
+			fact := control.Fact{Name: name, Text: phrase.Sprintf("%s: %s", share.Share, text)}
 			if verb == noPlaceKeeps && len(share.Unread) > 0 {
 				fact.Name = "unknown"
 			}
@@ -70,7 +71,7 @@ func (s Style) lostPeriods(h *control.HistoryChange, name, verb string) (facts [
 	}
 	const maxShares = 2 * maxHistoryLines
 	if more := len(facts) - maxShares; more > 0 {
-		text := "and the history of " + quantity.Count(int64(more), "more share") + "; --json lists all"
+		text := phrase.Sprintf("and the history of %s%s", quantity.Count(int64(more), "more share"), phrase.ForTerminal("; --json lists all"))
 		facts = append(facts[:maxShares], control.Fact{Name: name, Text: text})
 	}
 	return facts
@@ -111,7 +112,7 @@ func (s Style) period(p control.Period) string {
 }
 
 // Texts returns the texts of facts.
-func Texts(facts []control.Fact) (texts []string) {
+func Texts(facts []control.Fact) (texts []phrase.Text) {
 	for _, f := range facts {
 		texts = append(texts, f.Text)
 	}

@@ -5,17 +5,19 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
 )
 
 // ShareOperation describes the result of a rollback, handover, failover or failback, or with dry its plan.
-func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
+func (s Style) ShareOperation(o control.ShareOperation, dry bool) []phrase.Text {
 	if o.Kind == control.KindTakeBack && len(o.Shares) == 0 && o.Error == nil {
-		return []string{"No share is handed over; nothing changed."}
+		return []phrase.Text{"No share is handed over; nothing changed."}
 	}
-	var lines []string
+	var lines []phrase.Text
 	for _, c := range o.Shares {
 		isNamesake := func(other control.ShareChange) bool { return other.Share == c.Share && other.Pool != c.Pool }
 		if slices.ContainsFunc(o.Shares, isNamesake) {
@@ -23,7 +25,7 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 		}
 		lines = append(lines, s.shareChange(o, c, dry))
 		for _, warning := range c.Warnings {
-			lines = append(lines, "  warning: "+warning)
+			lines = append(lines, phrase.Sprintf("  warning: %s", warning.String()))
 		}
 	}
 	if dry {
@@ -31,19 +33,16 @@ func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
 	}
 	lines = append(lines, s.savedStates(o.Shares, dry)...)
 	for _, warning := range o.Warnings {
-		if !strings.Contains(warning, "sudo btrmesh ") { // a full stop would be pasted with the command
-			warning += "."
-		}
-		lines = append(lines, "Warning: "+warning)
+		lines = append(lines, phrase.Sprintf("Warning: %s", warning.String())) // a full stop could be pasted with a command
 	}
 	for _, next := range o.Next {
-		lines = append(lines, "  "+next.String())
+		lines = append(lines, phrase.Sprintf("  %s", next.String()))
 	}
 	return lines
 }
 
 // planExceptions describes the restore plan of o without the subvolumes that the sentences about the shares cover.
-func (s Style) planExceptions(o control.ShareOperation) []string {
+func (s Style) planExceptions(o control.ShareOperation) []phrase.Text {
 	if o.Restore == nil {
 		return nil
 	}
@@ -57,16 +56,16 @@ func (s Style) planExceptions(o control.ShareOperation) []string {
 	return s.RestorePlanWithGaps(&plan)
 }
 
-func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry bool) string {
+func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry bool) phrase.Text {
 	share := c.Subject()
 	if c.Nested > 0 {
 		share += " (with " + quantity.Count(c.Nested, "nested subvolume") + ")"
 	}
 	switch {
 	case c.Error != nil:
-		return "✗ " + c.Subject() + ": " + c.Error.Msg
+		return phrase.Sprintf("✗ %s: %s", c.Subject(), c.Error.Msg)
 	case c.Unchanged:
-		return "✓ " + share + s.unchanged(o, c)
+		return phrase.Sprintf("✓ %s%s", share, s.unchanged(o, c))
 	}
 	planned, done := s.shareAction(o, c, share)
 	line := "✓ " + done
@@ -75,7 +74,7 @@ func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry 
 	}
 	var details []string
 	if c.FetchedFrom != "" && c.Snapshot != "" {
-		details = append(details, "fetched from "+c.FetchedFrom)
+		details = append(details, "fetched from "+glossary.Address(s.Self, c.FetchedFrom))
 	}
 	if f := c.Files; f != nil {
 		details = append(details, fmt.Sprintf("%s brought back, %d replaced, %d removed", quantity.Count(f.Restored, "file"), f.Replaced, f.Removed))
@@ -83,7 +82,7 @@ func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry 
 	if len(c.Targets) > 0 {
 		details = append(details, replication(o, c.Targets))
 	}
-	return line + Prefixed(": ", strings.Join(details, "; ")) + "."
+	return phrase.Sprintf("%s%s.", line, Prefixed(": ", strings.Join(details, "; ")))
 }
 
 // replication says where a share is copied after a failover or failback.
@@ -149,8 +148,8 @@ func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, shar
 }
 
 // savedStates says which snapshots have the states that were replaced. Shares with the same one get one line.
-func (s Style) savedStates(changes []control.ShareChange, dry bool) []string {
-	var lines []string
+func (s Style) savedStates(changes []control.ShareChange, dry bool) []phrase.Text {
+	var lines []phrase.Text
 	for _, c := range changes {
 		if !c.InPlace || c.Unchanged || c.Error != nil {
 			continue
@@ -159,12 +158,12 @@ func (s Style) savedStates(changes []control.ShareChange, dry bool) []string {
 		if !c.SavedUntil.IsZero() {
 			until = " until " + s.Day(c.SavedUntil)
 		}
-		line := "The previous state of " + c.Subject() + " is pinned as snapshot " + c.Saved + until + "."
+		line := phrase.Sprintf("The previous state of %s is pinned as snapshot %s%s.", c.Subject(), phrase.Snapshot(c.Saved), until)
 		switch {
 		case dry:
-			line = "The present state would first be pinned as a snapshot," + until + "."
+			line = phrase.Sprintf("The present state would first be pinned as a snapshot,%s.", until)
 		case c.Files == nil: // it was resumed
-			line = "The previous state of " + c.Subject() + " is pinned as snapshot " + c.Saved + "."
+			line = phrase.Sprintf("The previous state of %s is pinned as snapshot %s.", c.Subject(), phrase.Snapshot(c.Saved))
 		}
 		if !slices.Contains(lines, line) {
 			lines = append(lines, line)

@@ -1,9 +1,9 @@
 package say
 
 import (
-	"fmt"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
@@ -11,7 +11,7 @@ import (
 // DiskMove lists the shares that continue on a new disk, those that do not, and what each place gets again.
 func (s Style) DiskMove(m control.DiskMove) (facts []control.Fact) {
 	add := func(name, format string, args ...any) {
-		facts = append(facts, control.Fact{Name: name, Text: fmt.Sprintf(format, args...)})
+		facts = append(facts, control.Fact{Name: name, Text: phrase.Sprintf(format, args...)})
 	}
 	var continued []string
 	for _, share := range m.Shares {
@@ -26,7 +26,7 @@ func (s Style) DiskMove(m control.DiskMove) (facts []control.Fact) {
 		switch {
 		case share.Problem != "":
 			add("leave out", "%s: %s", share.Share, share.Problem)
-			add("hint", "%s", share.Hint)
+			facts = append(facts, control.HintFact("hint", share.Hint))
 		case share.Lacks > 0:
 			add("warning", "%s lacks %s of its snapshot of %s, such as %s. That snapshot is kept, with an alarm.",
 				share.Share, quantity.Count(share.Lacks, "file"), s.Moment(share.TakenAt), strings.Join(share.Samples, ", "))
@@ -42,16 +42,17 @@ func (s Style) DiskMove(m control.DiskMove) (facts []control.Fact) {
 	return append(facts, s.formerDiskHistory(m.History)...)
 }
 
-func (s Style) resend(r control.Resend) string {
+func (s Style) resend(r control.Resend) phrase.Text {
 	size := s.Units.Size(r.Bytes)
 	switch {
 	case r.IsVault:
-		return r.Place + " gets only the data that it lacks, after about " + size + " have been read"
+		return phrase.Sprintf("%s gets only the data that it lacks, after about %s have been read", phrase.PlaceAt(r.Place), size)
 	case r.RoomBytes == nil:
-		return r.Place + " gets about " + size + "; its free space is unknown"
+		return phrase.Sprintf("%s gets about %s; its free space is unknown", phrase.PlaceAt(r.Place), size)
 	case r.Fits():
-		return r.Place + " gets about " + size + ", and has room for " + s.Units.Size(*r.RoomBytes)
+		return phrase.Sprintf("%s gets about %s, and has room for %s", phrase.PlaceAt(r.Place), size, s.Units.Size(*r.RoomBytes))
 	default:
-		return r.Place + " would get about " + size + ", but has room for only " + s.Units.Size(*r.RoomBytes) + "; its copies will stop"
+		return phrase.Sprintf("%s would get about %s, but has room for only %s; its copies will stop",
+			phrase.PlaceAt(r.Place), size, s.Units.Size(*r.RoomBytes))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/glossary"
@@ -39,7 +40,7 @@ func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 	facts := slices.Concat(Holders(c.Policy), s.NewCopies(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
 	facts = slices.Concat(facts, IgnoredFiles(c.Ignored, s.Units.Size), archivedTasks(c.Archived))
 	if pruning := c.History.Pruning(); pruning != nil {
-		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*pruning)})
+		facts = append(facts, control.Fact{Name: "snapshots", Text: phrase.Of(Pruning(*pruning))})
 	}
 	return OnlyChanges(append(facts, s.EditedHistory(c.History)...), c.History)
 }
@@ -47,7 +48,7 @@ func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 // Warnings makes a fact of each warning.
 func Warnings(warnings []string) (facts []control.Fact) {
 	for _, warning := range warnings {
-		facts = append(facts, control.Fact{Name: "warning", Text: warning})
+		facts = append(facts, control.Fact{Name: "warning", Text: phrase.Of(warning)})
 	}
 	return facts
 }
@@ -57,25 +58,25 @@ func Holders(p control.Policy) []control.Fact {
 	if len(p.Holders) == 0 {
 		return nil
 	}
-	return []control.Fact{{Name: "trusted", Text: strings.Join(p.Holders, ", ")}}
+	return []control.Fact{{Name: "trusted", Text: phrase.Of(strings.Join(p.Holders, ", "))}}
 }
 
 func archivedTasks(names []string) (facts []control.Fact) {
 	for _, name := range names {
-		facts = append(facts, control.Fact{Name: "archive", Text: name + "; its replica is kept"})
+		facts = append(facts, control.Fact{Name: "archive", Text: phrase.Sprintf("%s; its replica is kept", name)})
 	}
 	return facts
 }
 
 // TrustChange lists the effects of giving or withdrawing trust.
 func (s Style) TrustChange(c control.TrustChange) []control.Fact {
-	facts := slices.Concat([]control.Fact{{Name: "ID", Text: c.ID}}, s.NewCopies(c.Placed), archivedTasks(c.Archived))
+	facts := slices.Concat([]control.Fact{{Name: "ID", Text: phrase.Of(c.ID)}}, s.NewCopies(c.Placed), archivedTasks(c.Archived))
 	if len(c.Resumed) > 0 {
-		facts = append(facts, control.Fact{Name: "resume", Text: strings.Join(c.Resumed, ", ")})
+		facts = append(facts, control.Fact{Name: "resume", Text: phrase.Of(strings.Join(c.Resumed, ", "))})
 	}
 	for _, name := range c.Remaining {
 		warning := name + " still sends to " + c.Appliance + " because you named that target"
-		facts = append(facts, control.Fact{Name: "warning", Text: warning})
+		facts = append(facts, control.Fact{Name: "warning", Text: phrase.Of(warning)})
 	}
 	return facts
 }
@@ -98,35 +99,35 @@ func PolicyLosses(c control.PolicyChange) (losses []string) {
 func (s Style) Drain(d control.Drain) []control.Fact {
 	facts := slices.Concat(s.NewCopies(d.Placed), Shortages(d.Blocked), SuccessorEffects(d))
 	if len(d.Remaining) > 0 {
-		facts = append(facts, control.Fact{Name: "to replace", Text: strings.Join(d.Remaining, ", ")})
+		facts = append(facts, control.Fact{Name: "to replace", Text: phrase.Of(strings.Join(d.Remaining, ", "))})
 	} else {
-		facts = append(facts, control.Fact{Name: "to replace", Text: "nothing; no task of this appliance sends to " + d.Appliance})
+		facts = append(facts, control.Fact{Name: "to replace", Text: phrase.Sprintf("nothing; no task of this appliance sends to %s", d.Appliance)})
 	}
 	for _, share := range d.Shares {
 		if share.State == control.DrainOnlyCopy {
-			facts = append(facts, control.Fact{Name: "warning", Text: "no place that stays has confirmed a copy of " + share.Share + " that is as new"})
+			facts = append(facts, control.Fact{Name: "warning", Text: phrase.Sprintf("no place that stays has confirmed a copy of %s that is as new", share.Share)})
 		}
 	}
 	others := "no other source depends on " + d.Appliance
 	if len(d.Dependants) > 0 {
 		others = d.Appliance + " is still needed by " + strings.Join(d.Dependants, ", ") + "; drain it there too"
 	}
-	return append(facts, control.Fact{Name: "others", Text: others})
+	return append(facts, control.Fact{Name: "others", Text: phrase.Of(others)})
 }
 
 // SuccessorEffects lists what the choice of a successor changes besides adding tasks.
 func SuccessorEffects(d control.Drain) (facts []control.Fact) {
 	const lasting = ", even if you stop the move later"
 	if d.TrustsSuccessor {
-		facts = append(facts, control.Fact{Name: "trust", Text: "all policies may then put copies on " + d.Successor + lasting})
+		facts = append(facts, control.Fact{Name: "trust", Text: phrase.Sprintf("all policies may then put copies on %s%s", d.Successor, lasting)})
 	}
 	if len(d.Policies) > 0 {
-		facts = append(facts, control.Fact{Name: "policy", Text: fmt.Sprintf(
+		facts = append(facts, control.Fact{Name: "policy", Text: phrase.Sprintf(
 			"%s replaces %s in %s once no task sends to %[2]s; only an edit changes that back",
 			d.Successor, d.Appliance, strings.Join(d.Policies, ", "))})
 	}
 	if len(d.Superseded) > 0 {
-		facts = append(facts, control.Fact{Name: "stops", Text: strings.Join(d.Superseded, ", ") + ", in favour of " + d.Successor})
+		facts = append(facts, control.Fact{Name: "stops", Text: phrase.Sprintf("%s, in favour of %s", strings.Join(d.Superseded, ", "), d.Successor)})
 	}
 	return facts
 }
@@ -136,9 +137,10 @@ func Shortages(shares []control.PolicyShare) (facts []control.Fact) {
 	var hints []control.Fact
 	for _, share := range shares {
 		if share.Shortage != "" {
-			facts = append(facts, control.Fact{Name: "warning", Text: share.Share + " lacks a copy: " + share.Shortage})
+			facts = append(facts, control.Fact{Name: "warning", Text: phrase.Sprintf("%s lacks a copy: %s", share.Share, share.Shortage)})
 		}
-		if fix := (control.Fact{Name: "hint", Text: share.Hint.String()}); !share.Hint.IsZero() && !slices.Contains(hints, fix) {
+		fix := control.HintFact("hint", share.Hint)
+		if !share.Hint.IsZero() && !slices.ContainsFunc(hints, func(f control.Fact) bool { return f.Text == fix.Text }) {
 			hints = append(hints, fix)
 		}
 	}
@@ -148,10 +150,10 @@ func Shortages(shares []control.PolicyShare) (facts []control.Fact) {
 // Skipped lists the shares that a policy leaves out, and its patterns that match nothing.
 func Skipped(p control.Policy) (facts []control.Fact) {
 	for _, pattern := range p.Unmatched {
-		facts = append(facts, control.Fact{Name: "note", Text: fmt.Sprintf("no share matches %q at present", pattern)})
+		facts = append(facts, control.Fact{Name: "note", Text: phrase.Sprintf("no share matches %q at present", pattern)})
 	}
 	for _, s := range p.Skipped {
-		facts = append(facts, control.Fact{Name: "skipped", Text: s.Share + ": " + s.Reason})
+		facts = append(facts, control.Fact{Name: "skipped", Text: phrase.Sprintf("%s: %s", s.Share, s.Reason)})
 	}
 	return facts
 }

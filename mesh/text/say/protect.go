@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -25,26 +26,27 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	}
 	selected, _ := s.Selected(p.Policy)
 	facts := []control.Fact{
-		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), quantity.Count(selected, "share"))},
-		{Name: "copies", Text: s.Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
-		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
+		{Name: "shares", Text: phrase.Sprintf("%s (%s now)", Selection(p.Policy), quantity.Count(selected, "share"))},
+		{Name: "copies", Text: phrase.Sprintf("%s, %s", s.Targets(p.Policy), Schedule(p.Policy.TaskSettings))},
+		{Name: "keep", Text: phrase.Of(Retention(p.Policy.TaskSettings, false))},
 	}
 	facts = append(facts, s.placeExceptions(p.PolicyChange)...)
 	facts = append(facts, historyFacts(p)...)
 	if p.Created && setting.IsTooOftenForVault(p.Policy.To, p.Policy.TaskSettings) {
-		facts = append(facts, control.Fact{Name: "note", Text: "--every 1h is usual for a vault, because a provider may bill each copy"})
+		text := phrase.Option("--every 1h", "every hour") + " is usual for a vault, because a provider may bill each copy"
+		facts = append(facts, control.Fact{Name: "note", Text: text})
 	}
 	if p.Policy.Thins() {
-		facts = append(facts, control.Fact{Name: "when full", Text: "delete the oldest snapshots there, but keep " + p.Policy.MinimumHistory()})
+		facts = append(facts, control.Fact{Name: "when full", Text: phrase.Sprintf("delete the oldest snapshots there, but keep %s", p.Policy.MinimumHistory())})
 	}
 	if away := p.Policy.AwaySeconds; away > 0 {
 		facts = append(facts, control.Fact{
-			Name: "away", Text: "a disk may be unplugged for " + quantity.Duration(time.Duration(away)*time.Second),
+			Name: "away", Text: phrase.Sprintf("a disk may be unplugged for %s", quantity.Duration(time.Duration(away)*time.Second)),
 		})
 	}
 	for _, v := range p.Vaults {
 		if v.Created {
-			facts = append(facts, control.Fact{Name: "vault", Text: NewVault(v.Vault)})
+			facts = append(facts, control.Fact{Name: "vault", Text: phrase.Of(NewVault(v.Vault))})
 		}
 	}
 	facts = append(facts, OtherCopies(p)...)
@@ -56,8 +58,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		if slices.ContainsFunc(p.Vaults, func(v control.VaultChange) bool { return v.Vault.Name == vault }) { // its sheet follows
 			continue
 		}
-		text := hint.VaultConfirm.For(vault).Intro("the vault counts once you have entered its key")
-		facts = append(facts, control.Fact{Name: "warning", Text: text.String()})
+		facts = append(facts, control.HintFact("warning", hint.VaultConfirm.For(vault).Intro("the vault counts once you have entered its key")))
 	}
 	return OnlyChanges(facts, p.History)
 }
@@ -136,7 +137,7 @@ func (s Style) NewCopies(list []control.Placement) (facts []control.Fact) {
 			shares = quantity.Count(int64(len(names)), "share")
 		}
 		text := fmt.Sprintf("%s → %s, ~%s (%s)", shares, glossary.Address(s.Self, chosen.place), s.Units.Size(bytes), chosen.reason)
-		facts = append(facts, control.Fact{Name: "copy", Text: text})
+		facts = append(facts, control.Fact{Name: "copy", Text: phrase.Of(text)})
 	}
 	return facts
 }

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 )
 
 // CopyWord returns the word of a terminal for the state of a copy.
@@ -20,7 +22,7 @@ func CopyWord(state control.CopyState) string {
 }
 
 // Health describes the state of a copy with its reason: "late: nas-c is offline".
-func Health(h control.CopyHealth) string { return CopyWord(h.State) + Prefixed(": ", h.Text) }
+func Health(h control.CopyHealth) string { return CopyWord(h.State) + Prefixed(": ", h.Text.String()) }
 
 // CopyNote describes a copy apart from its place and age. It is empty for a
 // current copy that was never verified, unless it continues that of another tool.
@@ -41,17 +43,14 @@ func CopyNote(c control.Copy, now time.Time) string {
 }
 
 // Copies lists the copies of a share with their ages.
-func Copies(p control.Protection, now time.Time) string {
-	var list []string
+func Copies(p control.Protection, now time.Time) phrase.Text {
+	var list []phrase.Text
 	for _, c := range p.AllCopies() {
-		list = append(list, fmt.Sprintf("%s:%s (%s%s)", c.Appliance, c.Pool, Lasting(c.AgeSeconds),
+		list = append(list, phrase.Sprintf("%s (%s%s)", phrase.Place(c.Appliance, c.Pool), Lasting(c.AgeSeconds),
 			Prefixed(", ", CopyNote(c, now))))
 	}
-	return strings.Join(list, ", ")
+	return phrase.Join(list, ", ")
 }
-
-// codeTakenOver is the code of the note about a writable share that is live on another appliance.
-const codeTakenOver = "share.taken_over"
 
 // Caveat returns the clause that follows a verdict without a share at risk while there are problems, such as a place that refuses new
 // data although its copies are still current. It is empty for any other verdict.
@@ -60,7 +59,7 @@ func Caveat(st control.Status) string {
 		return ""
 	}
 	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.NeedsAttention() && !c.Expected })
-	if len(problems) == 0 && slices.ContainsFunc(st.Causes, func(c control.Cause) bool { return c.Code == codeTakenOver }) {
+	if len(problems) == 0 && slices.ContainsFunc(st.Causes, func(c control.Cause) bool { return c.Code == warncode.ShareTakenOver }) {
 		return ", but keep clients away from the old shares here"
 	}
 	switch len(problems) {

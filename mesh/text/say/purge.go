@@ -1,9 +1,7 @@
 package say
 
 import (
-	"fmt"
-	"strings"
-
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
@@ -11,17 +9,17 @@ import (
 // Purged lists what a purge removes and what stays. It returns nothing if no data or setting is left.
 func Purged(p control.Purged) []control.Fact {
 	var facts []control.Fact
-	add := func(name string, items ...string) {
+	add := func(name string, items ...phrase.Text) {
 		if len(items) > 0 {
-			facts = append(facts, control.Fact{Name: name, Text: strings.Join(items, ", ")})
+			facts = append(facts, control.Fact{Name: name, Text: phrase.Join(items, ", ")})
 		}
 	}
-	add("policies", p.Policies...)
-	add("tasks", p.Tasks...)
-	add("grants", p.Grants...)
+	add("policies", phrase.Each(p.Policies)...)
+	add("tasks", phrase.Each(p.Tasks)...)
+	add("grants", phrase.Each(p.Grants)...)
 	for _, pool := range p.Pools {
-		add("pool", fmt.Sprintf("%s: %s with %s", pool.Pool, pool.Path, quantity.Count(pool.Snapshots, "snapshot")))
-		add("replicas", pool.Replicas...)
+		add("pool", phrase.Sprintf("%s: %s with %s", pool.Pool, pool.Path, quantity.Count(pool.Snapshots, "snapshot")))
+		add("replicas", phrase.Each(pool.Replicas)...)
 	}
 	for _, loss := range p.Losses {
 		add("LOST", purgeLoss(loss))
@@ -29,19 +27,19 @@ func Purged(p control.Purged) []control.Fact {
 	return facts
 }
 
-func purgeLoss(loss control.PurgeLoss) string {
-	snapshot := fmt.Sprintf("snapshot %s of %s in pool %s", loss.Snapshot, loss.Subject, loss.Pool)
+func purgeLoss(loss control.PurgeLoss) phrase.Text {
+	snapshot := phrase.Sprintf("snapshot %s of %s in pool %s", phrase.Snapshot(loss.Snapshot), loss.Subject, loss.Pool)
 	switch loss.Kind {
 	case "last_copy":
 		return snapshot + " may be the last copy: neither the share nor another copy was found"
 	case "pinned":
-		return snapshot + " is pinned" + Prefixed(": ", loss.Note)
+		return phrase.Sprintf("%s is pinned%s", snapshot, Prefixed(": ", loss.Note))
 	case "unsent":
 		return snapshot + " has not reached its target"
 	case "unique_work":
 		return snapshot + " has changes that its share lacks"
 	default:
-		return fmt.Sprintf("%s in pool %s is an unknown subvolume", loss.Subject, loss.Pool)
+		return phrase.Sprintf("%s in pool %s is an unknown subvolume", loss.Subject, loss.Pool)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 )
 
@@ -40,6 +41,7 @@ func Reaches(st control.Status) []Reach {
 }
 
 // Reach says how far back the history in a place reaches.
-func (s Style) Reach(r Reach) string {
-	return r.Appliance + ":" + r.Pool + " is thinned when full; its shortest history, of " + r.Share + ", reaches back to " + s.Moment(r.OldestAt) + "."
+func (s Style) Reach(r Reach) phrase.Text {
+	return phrase.Sprintf("%s is thinned when full; its shortest history, of %s, reaches back to %s.",
+		phrase.Place(r.Appliance, r.Pool), r.Share, s.Moment(r.OldestAt))
 }

@@ -1,12 +1,12 @@
 package say
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
@@ -14,7 +14,7 @@ import (
 )
 
 // Recovery describes the plan of a recovery.
-func (s Style) Recovery(p control.RecoveryPlan) []string {
+func (s Style) Recovery(p control.RecoveryPlan) []phrase.Text {
 	lines := []string{"Recovery plan:"}
 	switch {
 	case len(p.Shares) > 0, len(p.Adopts) > 0, len(p.Grants) > 0:
@@ -26,26 +26,26 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 		lines = []string{"Nothing to recover. To take over from a lost appliance, first run on each holder of its replicas: " +
 			step.ReplaceAny().String(), step.RecoverFromAny().Intro("To recover from a vault or a backup disk").String()}
 	}
-	return slices.Concat(lines, s.RestorePlan(p.Restore), s.RecoverySteps(p), recoveryWarnings(p))
+	return slices.Concat(phrase.Each(lines), phrase.Each(s.RestorePlan(p.Restore)), s.RecoverySteps(p), phrase.Each(recoveryWarnings(p)))
 }
 
 // RecoverySteps describes what a recovery does besides its RestorePlan, in indented lines.
-func (s Style) RecoverySteps(p control.RecoveryPlan) (lines []string) {
+func (s Style) RecoverySteps(p control.RecoveryPlan) (lines []phrase.Text) {
 	var tasks []string
 	for _, share := range p.Shares {
 		switch {
 		case share.Problem != "":
-			lines = append(lines, "  "+share.Share+": cannot be recovered: "+share.Problem)
+			lines = append(lines, phrase.Sprintf("  %s: cannot be recovered: %s", share.Share, share.Problem))
 		case share.From == "":
-			lines = append(lines, "  "+share.Share+": "+presentShare(share))
+			lines = append(lines, phrase.Sprintf("  %s: %s", share.Share, presentShare(share)))
 		default:
 			tasks = append(tasks, share.Tasks...)
 		}
 	}
 	if len(tasks) > 0 {
-		lines = append(lines, "  recreate "+quantity.Count(int64(len(tasks)), "task")+": "+strings.Join(tasks, ", "))
+		lines = append(lines, phrase.Sprintf("  recreate %s: %s", quantity.Count(int64(len(tasks)), "task"), strings.Join(tasks, ", ")))
 	}
-	return append(lines, s.recoveredSettings(p)...)
+	return append(lines, phrase.Each(s.recoveredSettings(p))...)
 }
 
 func (s Style) recoveredSettings(p control.RecoveryPlan) (lines []string) {
@@ -67,18 +67,19 @@ func (s Style) recoveredSettings(p control.RecoveryPlan) (lines []string) {
 
 func recoveryWarnings(p control.RecoveryPlan) (lines []string) {
 	for _, warning := range append(NewerSnapshots(p), p.Warnings...) {
-		lines = append(lines, "  warning: "+warning)
+		lines = append(lines, "  warning: "+warning.String())
 	}
 	return lines
 }
 
 // presentShare describes a share that needs no restore.
-func presentShare(share control.RecoveredShare) string {
-	text := "already in " + share.Pool
+func presentShare(share control.RecoveredShare) phrase.Text {
+	text := phrase.Sprintf("already in %s", share.Pool)
 	if len(share.Newer) > 0 {
-		text = fmt.Sprintf("the share in %s is older than snapshot %s on %s", share.Pool, share.Newer[0].Snapshot, share.Newer[0].From)
+		text = phrase.Sprintf("the share in %s is older than snapshot %s on %s",
+			share.Pool, phrase.Snapshot(share.Newer[0].Snapshot), phrase.PlaceAt(share.Newer[0].From))
 	}
-	return text + Prefixed("; recreate ", strings.Join(share.Tasks, ", "))
+	return phrase.Sprintf("%s%s", text, Prefixed("; recreate ", strings.Join(share.Tasks, ", ")))
 }
 
 // policyRule describes everything that a policy does.
@@ -99,17 +100,16 @@ func (s Style) policyRule(p control.Policy) string {
 }
 
 // NewerSnapshots tells how to get the work that the recovered shares of a plan lack.
-func NewerSnapshots(p control.RecoveryPlan) []string {
-	var warnings []string
+func NewerSnapshots(p control.RecoveryPlan) hint.List {
+	var warnings hint.List
 	for _, share := range p.Shares {
 		for _, newer := range share.Newer {
 			if slices.ContainsFunc(p.Shares, func(outer control.RecoveredShare) bool { return includesNewer(outer, share, newer) }) {
 				continue
 			}
 			as := strings.ReplaceAll(share.Share, "/", "-") + "-" + newer.Snapshot // the name that status suggests
-			warnings = append(warnings, fmt.Sprintf("%s has work that %s lacks. After the recovery, restore it beside the share: %s",
-				newer.From, share.Share,
-				hint.Restore.For(newer.Task).With("--at", newer.Snapshot).With("--as", as)))
+			warnings = append(warnings, hint.Restore.For(newer.Task).With("--at", newer.Snapshot).With("--as", as).
+				Introf("%s has work that %s lacks. After the recovery, restore it beside the share", phrase.PlaceAt(newer.From), share.Share))
 		}
 	}
 	return warnings

@@ -3,15 +3,16 @@ package say
 import (
 	"fmt"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
 
 // Verified summarizes a successful verification.
-func (s Style) Verified(o control.Operation) string {
+func (s Style) Verified(o control.Operation) phrase.Text {
 	v := o.Verified
 	if v.Tested != "" {
-		return "snapshot " + v.Tested + " can be restored, and all of its files are readable"
+		return phrase.Sprintf("snapshot %s can be restored, and all of its files are readable", phrase.Snapshot(v.Tested))
 	}
 	text := fmt.Sprintf("%d of %d snapshots: read-only, UUIDs as recorded", v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))
 	if v.Compared != "" {
@@ -21,7 +22,7 @@ func (s Style) Verified(o control.Operation) string {
 	if v.Repair.Files > 0 {
 		text += fmt.Sprintf("; repaired %s (%s fetched)", quantity.Count(v.Repair.Files, "file"), s.Units.Size(v.Repair.FetchedBytes))
 	}
-	return text + Prefixed("; includes ", NestedReplicas(*v))
+	return phrase.Sprintf("%s%s", text, Prefixed("; includes ", NestedReplicas(*v)))
 }
 
 // NestedReplicas counts the nested replicas that a verification included. It returns "" for none.
@@ -33,8 +34,8 @@ func NestedReplicas(v control.Verification) string {
 }
 
 // VerifiedCopy gives the result for one copy, without a mark.
-func (s Style) VerifiedCopy(c control.VerifiedCopy, place string) string {
-	subject := c.Share + " on " + place
+func (s Style) VerifiedCopy(c control.VerifiedCopy, place string) phrase.Text {
+	subject := phrase.Sprintf("%s on %s", c.Share, phrase.PlaceAt(place))
 	switch c.Proof {
 	case control.ProofAway:
 		return subject + ": not verified, because the place is away."
@@ -46,11 +47,11 @@ func (s Style) VerifiedCopy(c control.VerifiedCopy, place string) string {
 	}
 	v := c.Verified
 	if nested := NestedReplicas(*v); nested != "" {
-		subject += " (with " + nested + ")"
+		subject += phrase.Sprintf(" (with %s)", nested)
 	}
 	if v.Compared == "" {
-		return fmt.Sprintf("%s: %d of %d snapshots are as they were received; their files were not read.",
+		return phrase.Sprintf("%s: %d of %d snapshots are as they were received; their files were not read.",
 			subject, v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))
 	}
-	return fmt.Sprintf("%s: snapshot %s equals the source (%s read).", subject, v.Compared, s.Units.Size(v.ReadBytes))
+	return phrase.Sprintf("%s: snapshot %s equals the source (%s read).", subject, phrase.Snapshot(v.Compared), s.Units.Size(v.ReadBytes))
 }

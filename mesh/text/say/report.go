@@ -5,22 +5,24 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/glossary"
 )
 
 // uncopiedCodes are those of the notices about data without a copy.
 var uncopiedCodes = []string{
-	"data.uncopied", "pool.folders", "pool.unprotected", "share.by_product", "share.holds_keys", "share.left_out",
-	"share.rockstor_replica",
-	"share.system", "share.transient",
+	warncode.DataUncopied, warncode.PoolFolders, warncode.PoolUnprotected, warncode.ShareByProduct, warncode.ShareHoldsKeys, warncode.ShareLeftOut,
+	warncode.ShareRockstorReplica,
+	warncode.ShareSystem, warncode.ShareTransient,
 }
 
 // Report sums up a status for a daily or weekly message. The open problems and the data without a copy precede the
 // places, because a chat may cut the end off.
-func (s Style) Report(st control.Status, now time.Time) (headline string, lines []string) {
+func (s Style) Report(st control.Status, now time.Time) (headline string, lines []phrase.Text) {
 	headline = "no share is replicated"
 	verdict := s.Verdict(st.Verdict, now)
 	if len(verdict) > 0 {
@@ -42,9 +44,9 @@ func (s Style) Report(st control.Status, now time.Time) (headline string, lines 
 		}
 	}
 	for _, p := range Places(st) {
-		lines = append(lines, s.placeReport(st, p, now))
+		lines = append(lines, phrase.Of(s.placeReport(st, p, now)))
 	}
-	return headline, append(lines, verdict...)
+	return headline, append(lines, phrase.Each(verdict)...)
 }
 
 // placeHistory sums up the copies in a place. Unknown values are zero.

@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
@@ -42,10 +43,10 @@ func (s Style) RestorePlan(p *control.RestorePlan) []string {
 }
 
 // RestorePlanWithGaps is like RestorePlan, and also names the places that were not searched.
-func (s Style) RestorePlanWithGaps(p *control.RestorePlan) []string {
-	lines := s.RestorePlan(p)
+func (s Style) RestorePlanWithGaps(p *control.RestorePlan) []phrase.Text {
+	lines := phrase.Each(s.RestorePlan(p))
 	for _, gap := range cmp.Or(p, &control.RestorePlan{}).Gaps {
-		lines = append(lines, "  "+gap.Appliance+Prefixed(":", gap.Pool)+" was not searched: "+gap.Reason)
+		lines = append(lines, phrase.Sprintf("  %s was not searched: ", phrase.Place(gap.Appliance, gap.Pool))+gap.Reason)
 	}
 	return lines
 }
@@ -88,9 +89,9 @@ func PartAction(p control.RestorePart) string {
 }
 
 // TestedPlace describes the recovery test of one place in a sentence.
-func (s Style) TestedPlace(p control.TestedPlace) string {
+func (s Style) TestedPlace(p control.TestedPlace) phrase.Text {
 	if len(p.Failures) > 0 {
-		return p.Place + " did not pass."
+		return phrase.Sprintf("%s did not pass.", phrase.PlaceAt(p.Place))
 	}
 	var shares []string
 	var bytes int64
@@ -100,7 +101,7 @@ func (s Style) TestedPlace(p control.TestedPlace) string {
 			bytes += part.SizeBytes
 		}
 	}
-	return fmt.Sprintf("%s passed: restored and discarded %s, %s.", p.Place, CountShares(shares), s.Units.Size(bytes))
+	return phrase.Sprintf("%s passed: restored and discarded %s, %s.", phrase.PlaceAt(p.Place), CountShares(shares), s.Units.Size(bytes))
 }
 
 // LastRecoveryTest continues the name of a place.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 )
@@ -109,13 +110,13 @@ func Together(r control.Run) string {
 
 // Done summarizes a successful run: "full, 64.1 GiB in 10m38s, mean 103 MiB/s (data 41.7 GiB, zstd 1.54×; meta
 // 21.3 KiB)".
-func (s Style) Done(r control.Run) string {
+func (s Style) Done(r control.Run) phrase.Text {
 	took, meta := Lasting(r.TookSeconds), "meta "+s.Units.Size(r.SourceMetaBytes())
 	if r.Result == control.ResultUnchanged {
-		return fmt.Sprintf("nothing had changed, %s (%s)", took, meta)
+		return phrase.Sprintf("nothing had changed, %s (%s)", took, meta)
 	}
 	if r.Kind == control.RunLocal {
-		return "took snapshot " + r.Snapshot
+		return phrase.Sprintf("took snapshot %s", phrase.Snapshot(r.Snapshot))
 	}
 	text := fmt.Sprintf("%s, %s in %s", r.Kind, s.Units.Size(r.StreamBytes), took)
 	if r.BytesPerSecond != nil {
@@ -125,7 +126,7 @@ func (s Style) Done(r control.Run) string {
 	if r.StreamBytes > r.DataBytes {
 		text += Prefixed(", ", compression(r))
 	}
-	return text + "; " + meta + s.saved(r) + ")"
+	return phrase.Sprintf("%s; %s%s)", text, meta, s.saved(r))
 }
 
 // saved formats the data that deltas left out as "; delta saved 31.7 MiB". It returns "" if there was none.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
@@ -40,32 +41,32 @@ func (s Style) Pin(p control.Pin) string {
 }
 
 // KeptBy lists the problem, the pins and the other reasons to keep a snapshot, and the parts that it lacks.
-func (s Style) KeptBy(c control.SnapshotCopy) string {
-	text := cmp.Or(strings.Join(s.reasonsToKeep(c), ", "), "expired")
+func (s Style) KeptBy(c control.SnapshotCopy) phrase.Text {
+	text := cmp.Or(phrase.Join(s.reasonsToKeep(c), ", "), "expired")
 	if len(c.MissingParts) > 0 {
-		text += " (" + LacksParts(c.MissingParts) + ")"
+		text += phrase.Sprintf(" (%s)", LacksParts(c.MissingParts))
 	}
 	return text
 }
 
-func (s Style) reasonsToKeep(c control.SnapshotCopy) (parts []string) {
+func (s Style) reasonsToKeep(c control.SnapshotCopy) (parts []phrase.Text) {
 	if c.Problem != "" {
 		parts = append(parts, c.Problem)
 	}
 	for _, pin := range c.Pins {
-		parts = append(parts, s.Pin(pin))
+		parts = append(parts, phrase.Of(s.Pin(pin)))
 	}
 	for _, reason := range c.KeptBy {
-		if !slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, reason) }) {
-			parts = append(parts, reason)
+		if !slices.ContainsFunc(parts, func(part phrase.Text) bool { return strings.HasPrefix(part.String(), reason) }) {
+			parts = append(parts, phrase.Of(reason))
 		}
 	}
 	return parts
 }
 
 // KeptAnywhere sums up KeptBy for all copies of a snapshot. It names the reasons that retention's daily work does not explain.
-func (s Style) KeptAnywhere(copies []control.SnapshotCopy) string {
-	var notes []string
+func (s Style) KeptAnywhere(copies []control.SnapshotCopy) phrase.Text {
+	var notes []phrase.Text
 	isKept := false
 	for _, c := range copies {
 		isKept = isKept || len(c.KeptBy) > 0 || len(c.Pins) > 0
@@ -73,17 +74,17 @@ func (s Style) KeptAnywhere(copies []control.SnapshotCopy) string {
 		c.Pins = seq.Filter(c.Pins, func(p control.Pin) bool { return p.Kind != control.PinBaseline })
 		c.KeptBy = seq.Filter(c.KeptBy, func(reason string) bool { return !isRoutineReason(reason) })
 		if c.Problem != "" {
-			c.Problem += " in " + place
+			c.Problem += phrase.Sprintf(" in %s", phrase.PlaceAt(place))
 		}
 		if len(c.MissingParts) > 0 {
-			notes = append(notes, place+" "+LacksParts(c.MissingParts))
+			notes = append(notes, phrase.Sprintf("%s %s", place, LacksParts(c.MissingParts)))
 		}
 		notes = append(notes, s.reasonsToKeep(c)...)
 	}
 	switch {
 	case len(notes) > 0:
 		slices.Sort(notes)
-		return strings.Join(slices.Compact(notes), ", ")
+		return phrase.Join(slices.Compact(notes), ", ")
 	case isKept:
 		return "retention"
 	}

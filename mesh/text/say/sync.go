@@ -2,9 +2,9 @@ package say
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -12,8 +12,9 @@ import (
 )
 
 // Synced sums up a sync, or its dry run, in one line per place. It leaves the failures to the error.
-func (s Style) Synced(result control.Sync) []string {
-	var places, away, unwell []string
+func (s Style) Synced(result control.Sync) []phrase.Text {
+	var places, away []string
+	var unwell []phrase.Text
 	shares := map[string][]control.SyncCopy{}
 	bytes := map[string]int64{}
 	for _, c := range result.Copies {
@@ -28,7 +29,7 @@ func (s Style) Synced(result control.Sync) []string {
 			continue
 		}
 		if c.Health.State.IsProblem() {
-			unwell = append(unwell, c.Share+" → "+c.Place+" is "+Health(c.Health)+".")
+			unwell = append(unwell, phrase.Sprintf("%s → %s is %s.", c.Share, phrase.PlaceAt(c.Place), Health(c.Health)))
 			continue
 		}
 		place := cmp.Or(c.Place, "local snapshots")
@@ -38,30 +39,31 @@ func (s Style) Synced(result control.Sync) []string {
 		shares[place] = append(shares[place], c)
 		bytes[place] += c.Bytes
 	}
-	var lines []string
+	done := phrase.ForTerminal("✓ ")
+	var lines []phrase.Text
 	for _, place := range places {
 		names := sharecount.Names(shares[place], sharecount.OfSyncCopy)
 		count := quantity.Count(int64(len(names)), "share")
 		switch {
 		case !result.Done:
-			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(names), place))
+			lines = append(lines, phrase.Sprintf("Would sync %s → %s (nothing changed)", firstNames(names), phrase.PlaceAt(place)))
 		case bytes[place] == 0:
-			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date.", place, count))
+			lines = append(lines, done+phrase.Sprintf("%s: %s up to date.", phrase.PlaceAt(place), count))
 		default:
-			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date, %s copied.", place, count, s.Units.Size(bytes[place])))
+			lines = append(lines, done+phrase.Sprintf("%s: %s up to date, %s copied.", phrase.PlaceAt(place), count, s.Units.Size(bytes[place])))
 		}
 	}
 	lines = append(lines, unwell...)
 	for _, place := range result.Idle {
-		lines = append(lines, place+" can be unmounted and unplugged.")
+		lines = append(lines, phrase.Sprintf("%s can be unmounted and unplugged.", phrase.PlaceAt(place)))
 	}
 	slices.Sort(away)
 	for _, place := range slices.Compact(away) {
-		lines = append(lines, place+" is away and catches up when it is back.")
+		lines = append(lines, phrase.Sprintf("%s is away and catches up when it is back.", phrase.PlaceAt(place)))
 	}
 	stopped := seq.Filter(result.Disabled, func(name string) bool { return !slices.Contains(result.Returned, name) })
 	if len(stopped) > 0 {
-		lines = append(lines, "Disabled tasks were left out: "+firstNames(stopped))
+		lines = append(lines, phrase.Sprintf("Disabled tasks were left out: %s", firstNames(stopped)))
 	}
 	return lines
 }

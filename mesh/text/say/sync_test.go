@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -18,7 +19,7 @@ func TestSynced_DoesNotCountAShareWhosePartFailed(t *testing.T) {
 		{Share: "photos/raw", PartOf: "photos", Place: "nas-c:tank"},
 	}}
 	want := []string{"✓ nas-b:tank: 1 share up to date.", "✓ nas-c:tank: 1 share up to date."}
-	if got := (Style{Self: "nas-a"}).Synced(result); !slices.Equal(got, want) {
+	if got := (Style{Self: "nas-a"}).Synced(result); !slices.Equal(phrase.Strings(got), want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/setting"
@@ -57,15 +58,15 @@ func Replica(r control.Replica) string {
 	if r.Health.State == "" { // it was read from a disk, or another release has listed it
 		return withReason(r.State, r.Reason)
 	}
-	return CopyWord(r.Health.State) + Prefixed(": ", r.Reason)
+	return CopyWord(r.Health.State) + Prefixed(": ", r.Reason.String())
 }
 
 // withReason joins a state and its reason.
-func withReason[Word ~string](word Word, reason string) string {
+func withReason[Word ~string](word Word, reason phrase.Text) string {
 	if word == "paused" { // reads "paused until 22:00"
-		return string(word) + Prefixed(" ", reason)
+		return string(word) + Prefixed(" ", reason.String())
 	}
-	return string(word) + Prefixed(": ", reason)
+	return string(word) + Prefixed(": ", reason.String())
 }
 
 // Settings returns the settings of a task as labelled values.
@@ -73,7 +74,7 @@ func (s Style) Settings(t control.TaskSettings) []control.Fact {
 	var facts []control.Fact
 	for _, one := range setting.All {
 		if one.Kind != setting.Omission || one.IsSet(t) {
-			facts = append(facts, control.Fact{Name: one.Name, Text: one.Show(t, s.Units)})
+			facts = append(facts, control.Fact{Name: one.Name, Text: phrase.Of(one.Show(t, s.Units))})
 		}
 	}
 	return facts
@@ -110,25 +111,25 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 		may = ", " + t.Source + " may write" + s.Size(" (quota %s)", t.QuotaBytes)
 	}
 	facts := []control.Fact{
-		{Name: "share", Text: t.Share + ", pool " + t.Pool + s.Size(", %s referenced", t.ReferencedBytes)},
-		{Name: "target", Text: t.Target + ", pool " + t.TargetPool + s.Size(", %s free", t.FreeBytes) + may},
-		{Name: "frequency", Text: s.Settings(t.TaskSettings)[0].Text + "; keep " + Retention(t.TaskSettings, false)},
+		{Name: "share", Text: phrase.Sprintf("%s, pool %s%s", t.Share, t.Pool, s.Size(", %s referenced", t.ReferencedBytes))},
+		{Name: "target", Text: phrase.Sprintf("%s, pool %s%s%s", t.Target, t.TargetPool, s.Size(", %s free", t.FreeBytes), may)},
+		{Name: "frequency", Text: phrase.Sprintf("%s; keep %s", s.Settings(t.TaskSettings)[0].Text, Retention(t.TaskSettings, false))},
 	}
 	hasPace := slices.ContainsFunc(setting.All, func(one setting.Setting) bool {
 		return (one.Kind == setting.Bound || one.Kind == setting.Option) && one.IsSet(t.TaskSettings)
 	})
 	if hasPace {
-		facts = append(facts, control.Fact{Name: "pace", Text: strings.Join(s.Pace(t.TaskSettings), ", ")})
+		facts = append(facts, control.Fact{Name: "pace", Text: phrase.Of(strings.Join(s.Pace(t.TaskSettings), ", "))})
 	}
 	if t.Base != "" {
-		facts = append(facts, control.Fact{Name: "base", Text: t.Base + ", which another tool has replicated"})
+		facts = append(facts, control.Fact{Name: "base", Text: phrase.Sprintf("%s, which another tool has replicated", t.Base)})
 	}
 	if t.FirstKind == "" {
 		return facts
 	}
 	return append(facts, control.Fact{
 		Name: "first run",
-		Text: t.FirstKind + s.Size(", ~%s", t.EstimateBytes) + Prefixed(", starts ", t.Starts),
+		Text: phrase.Sprintf("%s%s%s", t.FirstKind, s.Size(", ~%s", t.EstimateBytes), Prefixed(", starts ", t.Starts)),
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
@@ -104,8 +105,8 @@ func (Style) VaultContents(c control.VaultChange) []control.Fact {
 		return []control.Fact{{Name: "shares", Text: "none"}}
 	}
 	return []control.Fact{
-		{Name: "shares", Text: strings.Join(c.Vault.Shares, ", ")},
-		{Name: "newest", Text: c.LastWrittenAt.Local().Format("2006-01-02 15:04 MST")},
+		{Name: "shares", Text: phrase.Of(strings.Join(c.Vault.Shares, ", "))},
+		{Name: "newest", Text: phrase.Of(c.LastWrittenAt.Local().Format("2006-01-02 15:04 MST"))},
 	}
 }
 

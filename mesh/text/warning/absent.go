@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
@@ -86,7 +87,7 @@ func hasFilesAt(ctx context.Context, disk *pools.Pool, name string) (bool, error
 func (svc *Service) offerRemovals(list []control.Condition, appliances []control.Appliance, now time.Time) {
 	for _, a := range appliances {
 		id, err := certs.ParseID(a.ID)
-		i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == codeOffline && c.Subject == a.Name })
+		i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == warncode.ApplianceOffline && c.Subject == a.Name })
 		if err == nil && i >= 0 && now.Sub(a.LastSeenAt) >= minReinstallTime {
 			list[i].Hints = list[i].Hints.Append(svc.View.Adviser.ForOffline(id))
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/coverage"
@@ -27,7 +28,7 @@ func (svc *Service) usedByProduct(f coverage.Finding) (control.Condition, bool) 
 		hint.NoticeDismiss.For(dismissal.Code, dismissal.Subject).Remark("if those files need no copy"),
 		excludeHint(b.Policy, f.Other.Address()).Remark("if later files there need none either"),
 	}
-	c := apiview.Condition(dismissal.Code, dismissal.Subject, control.Degraded, hints,
+	c := apiview.ConditionAt(control.Degraded, dismissal.Code, phrase.Of(dismissal.Subject), hints,
 		"%s: %s.", apiview.FindingText(f), apiview.SkipReason(b.Reason))
 	c.Scope.Evidence = dismissal.Text
 	return c, true

@@ -3,10 +3,10 @@ package warning
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/sharetree"
@@ -69,12 +69,13 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 		return cause
 	}
 	if len(cause.Shares) > 0 && (isRoot || len(main) > 1 || len(cause.Shares) > 1 || cause.Expected) {
-		summary := cmp.Or(first.Scope.Summary, strings.TrimSuffix(first.Text, "."))
+		summary := cmp.Or(first.Scope.Summary, first.Text.Clause())
 		affected := sharesOf(latest)
-		cause.Text = summary + "; this affects " + btrfs.Some(sharetree.OfNames(affected).RootNames()) + "."
+		cause.Text = phrase.Sprintf("%s; this affects %s.", summary, btrfs.Some(sharetree.OfNames(affected).RootNames()))
 	}
 	if len(earlierShares) > 0 {
-		cause.Text += " A separate warning about " + btrfs.Some(sharetree.OfNames(earlierShares).RootNames()) + " is still open."
+		cause.Text += phrase.Sprintf(" A separate warning about %s is still open.",
+			btrfs.Some(sharetree.OfNames(earlierShares).RootNames()))
 	}
 	return cause
 }

@@ -40,7 +40,7 @@ func TestGroup_KeepsEveryFindingAboutOneObject(t *testing.T) {
 		{Code: "pool.odd", Subject: "usb", Level: control.Critical, Text: "Other."},
 		{Code: "pool.odd", Subject: "tank", Level: control.Degraded, Text: "Two."},
 	})
-	if len(causes) != 2 || causes[0].Text != "Other." || causes[1].Text != "One. Two." {
+	if len(causes) != 2 || causes[0].Text.String() != "Other." || causes[1].Text.String() != "One. Two." {
 		t.Errorf("causes: %+v", causes)
 	}
 }

@@ -3,31 +3,20 @@ package warning
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
-)
-
-// Codes of conditions that other code refers to.
-const (
-	CodeServiceOff = "service.off"
-	codeOffline    = "appliance.offline"
-	codePoolGone   = "pool.gone"
-	codeTaskLate   = "task.late"
-
-	codeRejects   = "appliance.rejects"
-	codeStateFull = "state.full"
-	codeBacklog   = "backlog.incomplete"
 )
 
 // conditions says what is not as it should be on this appliance, apart from its tasks.
@@ -35,7 +24,7 @@ func (svc *Service) conditions(ctx context.Context, appliances []control.Applian
 	list := slices.Concat(svc.storeConditions(), svc.Peers.ListenConditions(), svc.Limitations, svc.rejections(), svc.restoreTests())
 	on, err := svc.Store.ServiceOn()
 	if !on {
-		list = append(list, apiview.Condition(CodeServiceOff, "", control.Degraded, hint.List{hint.ServiceOn},
+		list = append(list, apiview.Condition(warncode.ServiceOff, "", hint.List{hint.ServiceOn},
 			"the replication service is off on %s.", svc.Name()))
 	}
 	disks, more := svc.poolConditions(ctx)
@@ -65,7 +54,7 @@ func WorstFirst(list []control.Condition) []control.Condition {
 func (svc *Service) storeConditions() (list []control.Condition) {
 	if full, ok := errors.AsType[*state.FullError](svc.Store.Writable()); ok {
 		e := runs.StateFull(full)
-		list = append(list, apiview.Condition(codeStateFull, "", control.Critical, e.Hints, "%s", e.Msg))
+		list = append(list, apiview.Condition(warncode.StateFull, "", e.Hints, "%s", e.Msg))
 	}
 	if svc.StateDir == "" {
 		return list
@@ -75,7 +64,7 @@ func (svc *Service) storeConditions() (list []control.Condition) {
 		svc.Log.Error("damaged files of the state not found", "err", err)
 	}
 	for _, path := range aside {
-		list = append(list, apiview.Condition("state.damaged", path, control.Degraded,
+		list = append(list, apiview.Condition(warncode.StateDamaged, phrase.Of(path),
 			hint.List{hint.Shell("sudo rm -r %s", path).Intro("when you no longer need them")},
 			"the state of %s was damaged. Tasks and grants were restored, but some history is lost. The damaged files are in %s.",
 			svc.Name(), path))
@@ -100,11 +89,11 @@ func (svc *Service) rejections() (list []control.Condition) {
 		case v.Rejection != "":
 			// The hint uses the ID, because the name may have been reused.
 			fix := hint.ApplianceKeep.For(svc.Me.Short()).On(m.Name)
-			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, hint.List{fix},
+			list = append(list, apiview.Condition(warncode.ApplianceRejects, phrase.Of(m.Name), hint.List{fix},
 				"%s no longer accepts %s as a member: %.500q.", m.Name, svc.Name(), v.Rejection))
 		case time.Since(v.Rejected) > rejectionGrace:
 			hints := hint.List{hint.PairInvite, hint.PairJoin.ForBlank("CODE").WithBlank("--at", "HOST").On(m.Name)}
-			list = append(list, apiview.Condition(codeRejects, m.Name, control.Critical, hints,
+			list = append(list, apiview.Condition(warncode.ApplianceRejects, phrase.Of(m.Name), hints,
 				"%s does not know %s as a member: it may have lost its state.", m.Name, svc.Name()))
 		}
 	}
@@ -124,7 +113,7 @@ func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Cond
 		}
 	}
 	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
-		list = append(list, apiview.Condition("restore.untested", "", control.Degraded,
+		list = append(list, apiview.Condition(warncode.RestoreUntested, "",
 			hint.List{hint.ReplicaList, hint.Restore.ForBlank("REPLICA").Switch("--test")},
 			"The last test restore was %s.", quantity.Ago(now.Sub(last))))
 	}
@@ -136,7 +125,7 @@ func restoreTestFailed(test state.RestoreTest) []control.Condition {
 	if test.Path == "" {
 		return nil
 	}
-	return []control.Condition{apiview.Condition("restore.test_failed", "", control.Degraded, hint.List{hint.FileTest},
+	return []control.Condition{apiview.Condition(warncode.RestoreTestFailed, "", hint.List{hint.FileTest},
 		"the copy on %s failed the test restore of %s. Repair that copy there, and repeat the test.", test.Location, shell.Plain(test.Path))}
 }
 
@@ -164,7 +153,7 @@ const minReinstallTime = time.Hour
 // its clock differs.
 func applianceConditions(p control.Appliance, now time.Time, zone *time.Location) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
-		list = append(list, apiview.Condition("appliance.removed", p.Name, control.Critical,
+		list = append(list, apiview.Condition(warncode.ApplianceRemoved, phrase.Of(p.Name),
 			hint.List{hint.PairInvite.On(p.Removal.By)},
 			"%s was removed from the mesh by %s on %s. "+
 				"To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
@@ -174,10 +163,10 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 		list = append(list, apiview.IncompatibleCondition(p))
 	}
 	if p.State == control.Offline && !p.Away {
-		away := apiview.Condition(codeOffline, p.Name, control.Degraded, apiview.SilentHints(p.Name),
+		away := apiview.Condition(warncode.ApplianceOffline, phrase.Of(p.Name), apiview.SilentHints(p.Name),
 			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
-			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, quantity.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
+			away.Text = phrase.Sprintf("%s has been offline for %s.", p.Name, quantity.Duration(now.Sub(p.LastSeenAt).Round(time.Second)))
 		}
 		if p.Receives > 0 && !p.LastSeenAt.IsZero() && now.Sub(p.LastSeenAt) >= minReinstallTime {
 			away.Hints = append(away.Hints, step.InviteSuccessor(p.Name).Intro("if it is lost or was reinstalled"))
@@ -187,7 +176,7 @@ func applianceConditions(p control.Appliance, now time.Time, zone *time.Location
 	if p.ClockOffsetSeconds != nil && math.Abs(*p.ClockOffsetSeconds) >= maxClockOffset.Seconds() {
 		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
 		by := quantity.Duration(quantity.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
-		list = append(list, apiview.Condition("clock.differs", p.Name, control.Degraded,
+		list = append(list, apiview.Condition(warncode.ClockDiffers, phrase.Of(p.Name),
 			hint.List{hint.Shell("timedatectl"), hint.Shell("timedatectl").On(p.Name)},
 			"The clock of %s is %s %s this appliance's clock.", p.Name, by, how))
 	}

@@ -9,20 +9,22 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
 )
 
 // lateTask returns a task that is late for the given reason.
 func lateTask(share, target string, lag float64, reason string) control.Task {
 	t := taskWithLag(share, target, lag)
-	t.State, t.Reason = control.StateLate, reason
+	t.State, t.Reason = control.StateLate, phrase.Of(reason)
 	return t
 }
 
 func TestWithTasks_OneConditionPerCause(t *testing.T) {
-	away := control.Condition{Code: codeOffline, Subject: "b", Level: control.Degraded, Text: "b has been offline for 9m."}
+	away := control.Condition{Code: warncode.ApplianceOffline, Subject: "b", Level: control.Degraded, Text: "b has been offline for 9m."}
 	for name, c := range map[string]struct {
 		tasks []control.Task
 		want  []string
@@ -58,7 +60,7 @@ func TestWithTasks_OneConditionPerCause(t *testing.T) {
 			if one.CanWait {
 				level += ", can wait"
 			}
-			got = append(got, level+": "+one.Text)
+			got = append(got, level+": "+one.Text.String())
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: %s", name, diff)
@@ -121,7 +123,7 @@ func TestFolders_NamesPlainDirectories(t *testing.T) {
 	}
 	names := DataFolders("tank", pool, btrfs.Folders(pool), []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"}, nil)
 	got := Folders("tank", pool, names, func(string) *problem.Error { return nil })
-	if len(got) != 1 || got[0].Text != "these folders are not subvolumes and cannot be replicated: Scans (pool tank)." {
+	if len(got) != 1 || got[0].Text.String() != "these folders are not subvolumes and cannot be replicated: Scans (pool tank)." {
 		t.Errorf("%+v", got)
 	}
 }

@@ -7,21 +7,17 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
-)
-
-// Codes of the conditions about rotating disks.
-const (
-	codeOverdue = "disk.overdue"
-	codeAllAway = "disk.all_away"
 )
 
 // mayBeAway reports whether a local pool is used only by tasks that allow it to be unplugged.
@@ -52,7 +48,7 @@ func (svc *Service) readOnlyDisk(v pools.View, tasks []state.Task) []control.Con
 	if slices.ContainsFunc(writers, isHeldUp) {
 		level = control.Degraded
 	}
-	return []control.Condition{apiview.Condition(codeReadOnly, v.Name, level, v.Hints,
+	return []control.Condition{apiview.ConditionAt(level, warncode.PoolReadOnly, phrase.Of(v.Name), v.Hints,
 		"pool %s is mounted read-only, so it gets no copies.", v.Name)}
 }
 
@@ -112,15 +108,15 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 		}
 		own := slices.IndexFunc(d.Tasks, func(t inventory.Task) bool { return t.Share.Appliance == svc.Me })
 		hints = hints.Append(svc.forAwayPlace(inv, d.Tasks[max(own, 0)])...)
-		c := apiview.Condition(codeOverdue, holder+":"+d.Pool, control.Degraded, hints,
-			"disk %s:%s %s, and may be away for only %s; %s.", holder, d.Pool, history, input.SecondsText(int64(d.Allowed/time.Second)), action)
+		c := apiview.Condition(warncode.DiskOverdue, phrase.Sprintf("%s:%s", holder, d.Pool), hints,
+			"disk %s %s, and may be away for only %s; %s.", phrase.Place(holder, d.Pool), history, input.SecondsText(int64(d.Allowed/time.Second)), action)
 		c.CanWait = true
 		c.Scope.Appliances = []string{holder}
 		for _, t := range d.Tasks {
 			c.Scope.Shares = append(c.Scope.Shares, t.ShareName)
 		}
 		if isAsleep {
-			c.Scope.Cause = control.CauseID{Code: codeOffline, Subject: holder}
+			c.Scope.Cause = control.CauseID{Code: warncode.ApplianceOffline, Subject: holder}
 			c.Scope.Effect = true
 		}
 		list = append(list, c)
@@ -162,7 +158,7 @@ func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []c
 		name := svc.Peers.NameOf(source)
 		slices.Sort(disks[source])
 		hints := hint.List{hint.PoolList.Switch("--all")}.Append(lastResorts[source]...)
-		c := apiview.Condition(codeAllAway, name, control.Degraded, hints,
+		c := apiview.Condition(warncode.DiskAllAway, phrase.Of(name), hints,
 			"no disk for the copies from %s is mounted; plug in %s.", name, strings.Join(slices.Compact(disks[source]), " or "))
 		c.CanWait = true
 		c.Scope.Appliances = []string{name}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -27,7 +28,7 @@ func isDismissed(me state.Appliance, c control.Condition) bool {
 }
 
 func dismissalOf(c control.Condition) state.Alert {
-	return state.Alert{Code: c.Code, Subject: c.Subject, Text: cmp.Or(c.Scope.Evidence, c.Text)}
+	return state.Alert{Code: c.Code, Subject: c.Subject, Text: cmp.Or(phrase.Of(c.Scope.Evidence), c.Text).String()}
 }
 
 // WithoutDismissed returns the conditions that the operator has not dismissed.

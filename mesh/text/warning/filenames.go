@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 )
@@ -17,7 +18,7 @@ const maxTracedShares = 3
 func WithFileNames(st control.Status) control.Status {
 	st.Warnings = slices.Clone(st.Warnings)
 	for i, w := range st.Warnings {
-		st.Warnings[i].Text += describeTraces(w.Scope)
+		st.Warnings[i].Text += phrase.Of(describeTraces(w.Scope))
 		st.Warnings[i].Hints = withFolderHint(w.Hints, w.Scope.Folder)
 	}
 	st.Causes = slices.Clone(st.Causes)
@@ -38,7 +39,7 @@ func causeWithFileNames(c control.Cause) control.Cause {
 		share := w.Scope.Alarm.Share
 		if !w.Scope.Earlier && len(described) < maxTracedShares && !slices.Contains(described, share) {
 			described = append(described, share)
-			c.Text += describeTraces(w.Scope)
+			c.Text += phrase.Of(describeTraces(w.Scope))
 			c.Hints = withFolderHint(c.Hints, w.Scope.Folder)
 		}
 	}

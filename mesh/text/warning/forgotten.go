@@ -4,15 +4,14 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
-
-// codeForgotten is that of the dismissed notice which records that the owner has given up the shares of a former member.
-const codeForgotten = "appliance.forgotten"
 
 // SetForgotten ends or resumes the warnings about the shares of a former member.
 func (svc *Service) SetForgotten(id certs.ID, isForgotten bool) error {
@@ -29,7 +28,7 @@ func (svc *Service) SetForgotten(id certs.ID, isForgotten bool) error {
 }
 
 func (svc *Service) forgottenNotice(id certs.ID) control.Condition {
-	notice := apiview.Condition(codeForgotten, id.Short(), control.Note, nil,
+	notice := apiview.Condition(warncode.ApplianceForgotten, phrase.Of(id.Short()), nil,
 		"%s was forgotten; the copies of its shares stay, and cause no warnings.", svc.Peers.NameOf(id))
 	notice.Scope.Evidence = id.String()
 	return notice

@@ -9,8 +9,10 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/incident"
 	"btrmesh/mesh/facts/inventory"
@@ -20,13 +22,8 @@ import (
 	"btrmesh/state/task"
 )
 
-const (
-	codeMassChange = "guard.mass_change"
-	codeAbandoned  = "snapshot.abandoned"
-)
-
 // alarmCodes maps the statuses that come from an alarm to the code of its condition.
-var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, health.NewerWork: codeAbandoned}
+var alarmCodes = map[health.Status]string{health.MassChange: warncode.GuardMassChange, health.NewerWork: warncode.SnapshotAbandoned}
 
 // guardConditions reports the alarms of the snapshots that this appliance sends or holds, and the local
 // shares and replicas that the guard cannot check. It resumes by itself on a disk that was unplugged.
@@ -34,9 +31,9 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 	var places []alarmPlace
 	for _, c := range tree.Copies() {
 		if err := svc.Guard.Failure(c.ID); err != nil && !svc.Pools.Of(c.ID.Pool, c.PoolName).IsUnplugged() {
-			failed := apiview.Condition("guard.failed", c.Address, control.Degraded,
+			failed := apiview.Condition(warncode.GuardFailed, phrase.Of(c.Address),
 				hint.List{hint.SnapshotList.For(c.Address)},
-				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err)
+				"retention of %s is suspended, because the mass-change guard failed: %v.", phrase.Replica(c.Address), err)
 			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(tree.Inventory, c),
 				"are not pruned, because the mass-change guard failed")
 			list = append(list, failed)
@@ -59,7 +56,7 @@ func (svc *Service) guardConditions(tree *sharetree.Tree) (list []control.Condit
 		if err := svc.Guard.SourceFailure(t.Share.Subvolume); err != nil && t.Phase == task.Active && !checked[t.Share] {
 			checked[t.Share] = true
 			share := t.PoolName + ":" + t.ShareName
-			list = append(list, apiview.Condition("guard.failed", share, control.Degraded,
+			list = append(list, apiview.Condition(warncode.GuardFailed, phrase.Of(share),
 				hint.List{hint.SnapshotList.For(share)},
 				"the unsent snapshots of %s are not pruned, because the mass-change guard failed: %v.", t.ShareName, err))
 		}
@@ -135,7 +132,7 @@ func (svc *Service) acceptedNote(tree *sharetree.Tree, c inventory.Copy) control
 	case c.SeeksEvidence && writer.Routine > c.Routine:
 		fix = svc.routineHint(c.ID.Holder, c.ID.Source, at.share)
 	}
-	note := apiview.Condition("guard.accepted", at.subject, control.Note, hint.List{fix},
+	note := apiview.Condition(warncode.GuardAccepted, phrase.Of(at.subject), hint.List{fix},
 		"%s keeps its own warning about the mass change in %s until you end it there.", at.holder, at.share)
 	note.Scope = noteScope(note.Code, at.share, "other appliances keep their own warnings about a mass change until you end them there")
 	return note
@@ -206,12 +203,12 @@ func (svc *Service) alarmConditions(inv *inventory.Inventory, at alarmPlace, ala
 // raised.
 func (svc *Service) alarmScope(inv *inventory.Inventory, code string, source certs.ID, share string) control.Scope {
 	name := svc.Peers.NameOf(source)
-	if code == codeMassChange {
+	if code == warncode.GuardMassChange {
 		return massChangeScope(incident.Of(inv, source), name, share)
 	}
 	return control.Scope{
 		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
-		Summary: "shares of " + name + " lack " + lackedBy(inv, source) + ". It is kept until you acknowledge this",
+		Summary: phrase.Sprintf("shares of %s lack %s. It is kept until you acknowledge this", name, lackedBy(inv, source)),
 	}
 }
 
@@ -223,7 +220,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 		address = strings.TrimSuffix(address, ":"+c.PoolName) + ":" + c.PoolName
 	}
 	at := alarmPlace{
-		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
+		subject: svc.copySubject(c).String(), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
 		holderID: c.ID.Holder, key: string(c.ID.Key), subvolumes: append([]btrfs.UUID{c.Share}, c.EarlierShares...),
 		restore: func(snapshot string) hint.Hint {

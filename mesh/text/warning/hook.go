@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
@@ -26,10 +28,10 @@ func failedHooks(me state.Appliance, tasks []control.Task) (list []control.Condi
 		if !tasks[i].Relay { // only a new snapshot of its source runs the hooks of a relay
 			hints = append(hints, hint.Sync.For(f.Pool+":"+f.Share).Intro("once the hook works"))
 		}
-		c := apiview.Condition(control.NoteHookFailed, f.Pool+":"+f.Share, control.Note, hints, "%s.", describeFailedHook(f, f.Share))
-		c.Scope.Cause = control.CauseID{Code: control.NoteHookFailed, Subject: f.Hook} // one broken hook fails for every share
+		c := apiview.Condition(warncode.HookFailed, phrase.Sprintf("%s:%s", f.Pool, f.Share), hints, "%s.", describeFailedHook(f, f.Share))
+		c.Scope.Cause = control.CauseID{Code: warncode.HookFailed, Subject: f.Hook} // one broken hook fails for every share
 		c.Scope.Shares = []string{f.Share}
-		c.Scope.Summary = describeFailedHook(f, "a share")
+		c.Scope.Summary = phrase.Of(describeFailedHook(f, "a share"))
 		c.Scope.Evidence = f.At.UTC().Format(time.RFC3339Nano)
 		c.Scope.Incident = true
 		list = append(list, c)
@@ -61,7 +63,7 @@ func (svc *Service) MentionFailedHooks(tasks []state.Task) (sentences []string, 
 
 // alertingOnHooks returns the conditions as alerts see them. A failed hook is a warning there, until it is dismissed.
 func (svc *Service) alertingOnHooks(conditions []control.Condition) []control.Condition {
-	isAboutHook := func(c control.Condition) bool { return c.Code == control.NoteHookFailed }
+	isAboutHook := func(c control.Condition) bool { return c.Code == warncode.HookFailed }
 	if !slices.ContainsFunc(conditions, isAboutHook) {
 		return conditions
 	}

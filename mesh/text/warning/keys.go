@@ -9,17 +9,14 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/machine/container"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
-)
-
-const (
-	codeKeysExposed = "keys.exposed"
-	codeHoldsKeys   = "share.holds_keys"
 )
 
 // withheldForKeys warns about each share that has no copy because it contains the keys. A subvolume of the operating system
@@ -30,7 +27,7 @@ func (svc *Service) withheldForKeys(me state.Appliance) (list []control.Conditio
 			continue
 		}
 		subject := s.Share.PoolName + ":" + s.Share.Name
-		c := apiview.Condition(codeHoldsKeys, subject, control.Note, svc.holdsKeysHints(subject),
+		c := apiview.Condition(warncode.ShareHoldsKeys, phrase.Of(subject), svc.holdsKeysHints(subject),
 			"%s is left out: %s.", s.Share.Name, apiview.SkipReason(s.Reason))
 		if !s.Share.System {
 			c.Level = control.Degraded
@@ -51,7 +48,7 @@ func (svc *Service) holdsKeysHints(share string) hint.List {
 	if container.IsInside() {
 		hints = append(hints, hint.Say("or stop the container, move its state to a subvolume of its own, and name that in compose.yaml"))
 	}
-	return append(hints, hint.NoticeDismiss.For(codeHoldsKeys, share).Remark("if it needs no copy"))
+	return append(hints, hint.NoticeDismiss.For(warncode.ShareHoldsKeys, share).Remark("if it needs no copy"))
 }
 
 // trackKeys updates and returns the records of the subvolumes that have or had this appliance's keys.
@@ -75,10 +72,10 @@ func (svc *Service) exposedKeys(me state.Appliance, inv *inventory.Inventory) (l
 	remedies := svc.exposures(svc.trackKeys(me, inv), inv)
 	for _, place := range slices.Sorted(maps.Keys(remedies)) {
 		hints := append(remedies[place],
-			hint.NoticeDismiss.For(codeKeysExposed, place).Remark("if you trust everyone who can read it"))
-		c := apiview.Condition(codeKeysExposed, place, control.Degraded, hints,
+			hint.NoticeDismiss.For(warncode.KeysExposed, place).Remark("if you trust everyone who can read it"))
+		c := apiview.Condition(warncode.KeysExposed, phrase.Of(place), hints,
 			"the copies on %s include the keys of %s, unencrypted. Anyone who can read them can act as %[2]s and open its vaults.",
-			place, svc.Name())
+			phrase.PlaceAt(place), svc.Name())
 		list = append(list, dismissible(me, c))
 	}
 	return list

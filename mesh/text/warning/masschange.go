@@ -10,9 +10,11 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/incident"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/apiview"
@@ -25,17 +27,17 @@ const ransomwarePrefix = "possible ransomware: "
 func massChangeScope(all incident.Changes, source, share string) control.Scope {
 	latest := all.Latest()
 	scope := control.Scope{
-		Cause: control.CauseID{Code: codeMassChange, Subject: source}, Shares: []string{share}, Appliances: []string{source},
+		Cause: control.CauseID{Code: warncode.GuardMassChange, Subject: source}, Shares: []string{share}, Appliances: []string{source},
 		Incident: true, Urgent: true, Earlier: len(all.In(share)) > 0 && len(latest.In(share)) == 0,
 	}
 	switch {
 	case len(latest) > 0 && len(latest.Open()) == 0:
-		scope.Summary = "a mass change on " + source + " was rolled back, and awaits your acknowledgement"
+		scope.Summary = phrase.Sprintf("a mass change on %s was rolled back, and awaits your acknowledgement", source)
 	case latest.HasEvidence():
-		scope.Summary = ransomwarePrefix + "files on " + source +
-			" were replaced by unreadable ones. Earlier snapshots are pinned until you acknowledge this"
+		scope.Summary = phrase.Sprintf("%sfiles on %s were replaced by unreadable ones. Earlier snapshots are pinned until you acknowledge this",
+			ransomwarePrefix, source)
 	default:
-		scope.Summary = "many files on " + source + " were deleted or rewritten. They can be restored from pinned snapshots"
+		scope.Summary = phrase.Sprintf("many files on %s were deleted or rewritten. They can be restored from pinned snapshots", source)
 	}
 	for _, change := range all.In(share) {
 		if keys := eventKeys(change); len(keys) > 0 {
@@ -76,16 +78,16 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 	var c control.Condition
 	switch {
 	case shown.Reversed:
-		c = apiview.Condition(codeMassChange, subject, control.Degraded, hint.List{at.acknowledge(a.Snapshot)},
-			counted+", and have since been rolled back. The "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
+		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject), hint.List{at.acknowledge(a.Snapshot)},
+			counted+", and have since been rolled back. The "+pinned, a.Lost, a.Files, at.name, phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	case shown.Scrambled > 0:
-		c = apiview.Condition(codeMassChange, subject, control.Degraded, hint.Given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
+		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject), hint.Given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
 			ransomwarePrefix+counted+", and at least %d are now unreadable. The "+pinned,
-			a.Lost, a.Files, at.name, min(shown.Scrambled, a.Lost), a.Snapshot, at.place)
+			a.Lost, a.Files, at.name, min(shown.Scrambled, a.Lost), phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	default:
 		hints := hint.Given(at.diff(a.Snapshot), at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine)
-		c = apiview.Condition(codeMassChange, subject, control.Degraded, hints,
-			counted+". They can be restored: the "+pinned, a.Lost, a.Files, at.name, a.Snapshot, at.place)
+		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject), hints,
+			counted+". They can be restored: the "+pinned, a.Lost, a.Files, at.name, phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	}
 	c.Scope = massChangeScope(at.changes, shown.Source, at.share)
 	c.Scope.Earlier = isEarlier

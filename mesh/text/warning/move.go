@@ -2,15 +2,14 @@ package warning
 
 import (
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/apiview"
 )
-
-// CodeHandedOver is the code of the note about a share that is writable nowhere.
-const CodeHandedOver = "share.handed_over"
 
 // moveConditions reports the shares that are on their way from or to this appliance.
 func (svc *Service) moveConditions(tree *sharetree.Tree) (list []control.Condition) {
@@ -54,7 +53,7 @@ func (svc *Service) scopeTakenOver(list []control.Condition, shares []unsafeShar
 		c.Hints = svc.View.Adviser.ForTakenOver(share.Protection, nodes...)
 		c.Scope = control.Scope{
 			Cause: control.CauseID{Code: c.Code, Subject: home + " after a failover"}, Shares: []string{share.Name}, Appliances: c.Scope.Appliances,
-			Summary: "shares of " + home + " have no copy, because another appliance has taken them over", Symptom: true,
+			Summary: phrase.Sprintf("shares of %s have no copy, because another appliance has taken them over", home), Symptom: true,
 		}
 	}
 }
@@ -68,24 +67,24 @@ func (svc *Service) describeMove(m sharetree.Move) (c control.Condition, summary
 	inMesh := from + ":" + local
 	switch m.Stage {
 	case sharetree.HandingOver:
-		return apiview.Condition(CodeHandedOver, inMesh, control.Note, nil,
+		return apiview.Condition(warncode.ShareHandedOver, phrase.Of(inMesh), nil,
 			"the handover of %s from %s to %s is not complete.", m.ShareName, from, to), readOnly
 	case sharetree.Dropped:
-		return apiview.Condition(CodeHandedOver, inMesh, control.Degraded, nil,
+		return apiview.ConditionAt(control.Degraded, warncode.ShareHandedOver, phrase.Of(inMesh), nil,
 			"%s is read-only on %s: it was handed over to %s, which no longer has it.", m.ShareName, from, to), readOnly
 	case sharetree.TakenOver:
-		c = apiview.Condition("share.taken_over", local, control.Note, nil,
+		c = apiview.Condition(warncode.ShareTakenOver, phrase.Of(local), nil,
 			"%s is live on %s, which took it over without a handover. Keep clients away from the old share here.", m.ShareName, to)
 		return c, "shares are live on another appliance, so keep clients away from the old ones here"
 	case sharetree.LiveTwice:
-		return apiview.Condition("share."+string(health.Split), inMesh, control.Degraded, nil,
+		return apiview.ConditionAt(control.Degraded, "share."+string(health.Split), phrase.Of(inMesh), nil,
 			"%s is live on both %s and %s.", m.ShareName, to, from), "shares are live on two appliances"
 	case sharetree.StillWritable:
-		c = apiview.Condition("share.still_writable", local, control.Degraded, nil,
+		c = apiview.Condition(warncode.ShareStillWritable, phrase.Of(local), nil,
 			"%s was left to %s, but is still writable here.", m.ShareName, to)
 		return c, "shares were left to another appliance, but are still writable here"
 	default:
-		return apiview.Condition(CodeHandedOver, inMesh, control.Note, nil,
+		return apiview.Condition(warncode.ShareHandedOver, phrase.Of(inMesh), nil,
 			"%s is read-only on %s: it was handed over to %s, which has not taken it over yet.", m.ShareName, from, to), readOnly
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/apiview"
@@ -21,9 +23,9 @@ func newerWorkCondition(inv *inventory.Inventory, at alarmPlace, subject string,
 	if name, isDone := at.restoredAs(a); isDone {
 		hints = hint.List{at.acknowledge(a.Snapshot).Remark("once you have taken what you need from " + shell.Quote(name))}
 	}
-	return apiview.Condition(codeAbandoned, subject, control.Degraded, at.withDisk(slices.Concat(at.addIgnored, hints)),
+	return apiview.Condition(warncode.SnapshotAbandoned, phrase.Of(subject), at.withDisk(slices.Concat(at.addIgnored, hints)),
 		"snapshot %s of %s has %s that a restore left out. It is kept on %s until you acknowledge this.",
-		a.Snapshot, at.name, lackedBy(inv, at.source), at.place)
+		phrase.Snapshot(a.Snapshot), at.name, lackedBy(inv, at.source), phrase.PlaceAt(at.place))
 }
 
 // lackedBy names the content for which the abandoned snapshots of a source are kept.

@@ -8,9 +8,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state/task"
@@ -40,16 +42,13 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 		if i := slices.IndexFunc(all, isPaused); i >= 0 {
 			add = hint.TaskEnable.For(all[i].Name)
 		}
-		note := apiview.Condition("share.left_out", s.Name, control.Note, hint.List{add},
+		note := apiview.Condition(warncode.ShareLeftOut, phrase.Of(s.Name), hint.List{add},
 			"%s: %s.", s.Name, btrfs.NestedWarning(inside))
 		note.Scope = noteScope(note.Code, s.Name, "nested subvolumes have no task and are not replicated")
 		list = append(list, note)
 	}
 	return list
 }
-
-// CodeFolders is the code of the note from Folders.
-const CodeFolders = "pool.folders"
 
 // DataFolders returns those plain directories at the top of a pool that have the owner's data. It omits those that hold one of the
 // directories in vaults, and those in the place of the share of an enabled task, which no conversion brings back.
@@ -68,9 +67,9 @@ func Folders(pool, path string, names []string, refusal func(dir string) *proble
 	if len(names) == 0 {
 		return nil
 	}
-	note := apiview.Condition(CodeFolders, pool, control.Note, nil,
+	note := apiview.Condition(warncode.PoolFolders, phrase.Of(pool), nil,
 		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)
-	note.Scope.Evidence = note.Text
+	note.Scope.Evidence = note.Text.String()
 	var first *problem.Error
 	for _, name := range names[:min(len(names), maxCheckedFolders)] {
 		dir := filepath.Join(path, name)
@@ -81,9 +80,9 @@ func Folders(pool, path string, names []string, refusal func(dir string) *proble
 		}
 		first = cmp.Or(first, refused)
 	}
-	note.Text += " " + shell.Plain(first.Msg)
+	note.Text += phrase.Sprintf(" %s", shell.Plain(first.Msg.String()))
 	note.Hints = append(slices.Clone(first.Hints),
-		hint.NoticeDismiss.For(CodeFolders, pool).Remark("if the files need no copy; otherwise move them into a share"))
+		hint.NoticeDismiss.For(warncode.PoolFolders, pool).Remark("if the files need no copy; otherwise move them into a share"))
 	return []control.Condition{note}
 }
 

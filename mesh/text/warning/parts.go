@@ -5,15 +5,15 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
-
-const codeStranded = "share.part_stranded"
 
 // strandedParts warns about each part that a rollback by hand has left behind. A dismissed warning is a notice.
 func (svc *Service) strandedParts(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
@@ -26,8 +26,8 @@ func (svc *Service) strandedParts(me state.Appliance, inv *inventory.Inventory) 
 	for _, subject := range slices.Sorted(maps.Keys(parts)) {
 		part := parts[subject]
 		hints := append(apiview.MoveBackHints(part.Old.Path, part.Successor.Path, part.Path),
-			hint.NoticeDismiss.For(codeStranded, subject).Remark("to do without it"))
-		c := apiview.Condition(codeStranded, subject, control.Degraded, hints,
+			hint.NoticeDismiss.For(warncode.SharePartStranded, subject).Remark("to do without it"))
+		c := apiview.Condition(warncode.SharePartStranded, phrase.Of(subject), hints,
 			"%s lacks its nested subvolume %s, which stayed in %s and is no longer copied.", part.Successor.Name, part.Path, part.Old.Name)
 		list = append(list, dismissible(me, c))
 	}
@@ -49,8 +49,8 @@ func (svc *Service) unsentParts(inv *inventory.Inventory, shares []health.Protec
 			level = control.Note
 			fix = hint.TaskEnable.For(part.Disabled)
 		}
-		c := apiview.Condition("replica.incomplete", part.Path+" of "+svc.replicaSubject(t.Route()), level, hint.List{fix},
-			"the copy of %s on %s:%s does not count: no task sends it the nested subvolume %s.", t.ShareName, target, t.TargetPool, part.Path)
+		c := apiview.ConditionAt(level, warncode.ReplicaIncomplete, phrase.Sprintf("%s of %s", part.Path, svc.replicaSubject(t.Route())), hint.List{fix},
+			"the copy of %s on %s does not count: no task sends it the nested subvolume %s.", t.ShareName, phrase.Place(target, t.TargetPool), part.Path)
 		c.CanWait = true // a relay may be about to add the task
 		c.Scope = svc.replicaScope(c.Code, t.Route(), t.ShareName, "lack nested subvolumes")
 		list = append(list, c)

@@ -1,18 +1,17 @@
 package warning
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 )
-
-const codeMonitorFailed = "monitor.failed"
 
 // maxPollFailure is how long the background check may fail or hang before that is a problem. It leaves time
 // for disks to spin up and for a few retries.
@@ -71,8 +70,8 @@ func (p *polls) withFailure(list []control.Condition, now time.Time) []control.C
 	}
 	duration := quantity.Duration(now.Sub(p.tryingSince).Round(time.Minute))
 	failure := control.Condition{
-		Code: codeMonitorFailed, Level: control.Critical, Since: p.tryingDate,
-		Text:  fmt.Sprintf("the shares have not been checked for %s, so new problems go unnoticed: %s.", duration, reason),
+		Code: warncode.MonitorFailed, Level: control.Critical, Since: p.tryingDate,
+		Text:  phrase.Sprintf("the shares have not been checked for %s, so new problems go unnoticed: %s.", duration, reason),
 		Hints: hint.List{hint.DaemonLog, hint.StateCheck, hint.RestartDaemon},
 	}
 	return append([]control.Condition{failure}, list...)

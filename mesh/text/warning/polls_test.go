@@ -29,7 +29,7 @@ func TestPolls_OnlyLastingFailureIsCritical(t *testing.T) {
 		}
 	}
 	got := poll(corrupt)
-	if len(got) != 1 || got[0].Level != control.Critical || !strings.Contains(got[0].Text, corrupt.Error()) || !p.isStale(now) {
+	if len(got) != 1 || got[0].Level != control.Critical || !strings.Contains(got[0].Text.String(), corrupt.Error()) || !p.isStale(now) {
 		t.Errorf("after a lasting failure: %+v", got)
 	}
 	if got := poll(nil); len(got) > 0 || p.isStale(now.Add(time.Hour)) {

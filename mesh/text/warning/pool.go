@@ -8,21 +8,15 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
-
-// Codes of the pool conditions that are also published as events.
-const (
-	codeLowSpace    = "pool.low_space"
-	codeDeviceError = "pool.device_error"
-)
-
-const codeReadOnly = "pool.read_only"
 
 // poolConditions reports the problems of the local pools that the kernel knows without waking
 // a disk.
@@ -46,16 +40,16 @@ func (svc *Service) PoolConditions(v pools.View, u inventory.Usage, h btrfs.Heal
 	expected := svc.ExpectedDisk(v, u.Tasks...)
 	switch {
 	case unread != nil:
-		list = append(list, apiview.Condition("pool.unreadable", v.Name, control.Degraded, hint.List{pools.KernelLog},
+		list = append(list, apiview.Condition(warncode.PoolUnreadable, phrase.Of(v.Name), hint.List{pools.KernelLog},
 			"%s.", pools.Unreadable(v.Name, unread)))
 	case expected.Problem != "":
-		list = append(list, apiview.Condition(codePoolGone, v.Name, control.Degraded, expected.Hints, "%s.", expected.Problem))
+		list = append(list, apiview.Condition(warncode.PoolGone, phrase.Of(v.Name), expected.Hints, "%s.", expected.Problem))
 	case v.IsUnplugged() && svc.mayBeAway(v):
 	case v.IsReadOnly() && (inUse || h.Aborted || h.Rescue()): // healthConditions explains these
 	case v.IsReadOnly():
 		list = svc.readOnlyDisk(v, u.Tasks)
 	case v.Problem != "" && isMissed:
-		list = append(list, apiview.Condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
+		list = append(list, apiview.Condition(warncode.PoolGone, phrase.Of(v.Name), v.Hints, "%s.", v.Problem))
 	}
 	list = append(list, healthConditions(v.Name, v.Path, v.Mount, inUse, h)...)
 	return svc.withShortage(list, v, h)
@@ -72,9 +66,9 @@ func (svc *Service) withShortage(list []control.Condition, v pools.View, h btrfs
 		return list
 	}
 	hints := apiview.ReliefHints(svc.Space.KnownRelief(v.UUID))
-	i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == codeLowSpace })
+	i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == warncode.PoolLowSpace })
 	if i < 0 {
-		return append(list, apiview.Condition(codeLowSpace, v.Name, control.Degraded, hints,
+		return append(list, apiview.Condition(warncode.PoolLowSpace, phrase.Of(v.Name), hints,
 			"pool %s has %s free, and needs about %s more to receive a waiting run.", v.Name, quantity.Size(h.Free), quantity.Size(missing)))
 	}
 	list[i].Hints = append(hints, list[i].Hints...)
@@ -88,13 +82,13 @@ func healthConditions(pool, path string, mount hint.Hint, inUse bool, h btrfs.He
 	var list []control.Condition
 	switch {
 	case h.Aborted:
-		list = append(list, apiview.Condition("pool.aborted", pool, control.Critical, hint.List{hint.Shell("sudo dmesg | grep BTRFS"), mountAgain},
+		list = append(list, apiview.Condition(warncode.PoolAborted, phrase.Of(pool), hint.List{hint.Shell("sudo dmesg | grep BTRFS"), mountAgain},
 			"the kernel made pool %s read-only after an error; nothing can be written to it until it is mounted again.", pool))
 	case h.Rescue():
-		list = append(list, apiview.Condition("pool.rescue", pool, control.Degraded, hint.List{mountAgain},
+		list = append(list, apiview.Condition(warncode.PoolRescue, phrase.Of(pool), hint.List{mountAgain},
 			"pool %s is mounted with rescue options: it is read-only, and corruption is not detected.", pool))
 	case h.ReadOnly && inUse:
-		list = append(list, apiview.Condition(codeReadOnly, pool, control.Degraded,
+		list = append(list, apiview.Condition(warncode.PoolReadOnly, phrase.Of(pool),
 			hint.List{hint.Shell("sudo mount -o remount,rw %s", path)},
 			"pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
 	}
@@ -102,19 +96,19 @@ func healthConditions(pool, path string, mount hint.Hint, inUse bool, h btrfs.He
 		disk := fmt.Sprintf("%s disk %d", pool, d.ID)
 		if d.Missing {
 			replace := hint.Shell("sudo btrfs replace start -B %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path)
-			list = append(list, apiview.Condition("pool.device_missing", disk, control.Critical, hint.List{
+			list = append(list, apiview.Condition(warncode.PoolDeviceMissing, phrase.Of(disk), hint.List{
 				mountAgain.Then(hint.Shell("sudo btrfs scrub start", path)).Intro("when it is connected again"),
 				replace.Then(convertAll(path, h.Space)).Intro("if it has failed"),
 			}, "disk %d of pool %s is missing: if another one fails, data is lost.", d.ID, pool))
 		}
 		if d.Errors() {
-			list = append(list, apiview.Condition(codeDeviceError, disk, control.Degraded, hint.List{
+			list = append(list, apiview.Condition(warncode.PoolDeviceError, phrase.Of(disk), hint.List{
 				hint.Shell("sudo btrfs scrub start %s", path), hint.Shell("sudo btrfs device stats -z %s", path).Intro("once it is repaired"),
 			}, "disk %d of pool %s (%s) counted errors: %s.", d.ID, pool, d.Path, counted(d)))
 		}
 	}
 	if slices.Contains(h.Options, "nobarrier") {
-		list = append(list, apiview.Condition("pool.nobarrier", pool, control.Degraded,
+		list = append(list, apiview.Condition(warncode.PoolNobarrier, phrase.Of(pool),
 			hint.List{hint.Shell("sudo mount -o remount,barrier %s", path)},
 			"pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
 	}
@@ -130,7 +124,7 @@ func healthConditions(pool, path string, mount hint.Hint, inUse bool, h btrfs.He
 // importedCondition reports replicas that Rockstor has mounted as shares. Once they are unmounted,
 // the sweep at the next start converts them to a form that Rockstor ignores.
 func importedCondition(pool string, mounts []string) control.Condition {
-	return apiview.Condition("pool.replica_imported", pool, control.Degraded,
+	return apiview.Condition(warncode.PoolReplicaImported, phrase.Of(pool),
 		hint.List{hint.Shell("sudo umount", mounts...).Then(hint.RestartDaemon)},
 		"a replica in pool %s is mounted as a share. Do not delete it or its snapshots in Rockstor, "+
 			"which may delete one of your subvolumes instead.", pool)
@@ -143,7 +137,7 @@ func quotaCondition(pool, path string, health btrfs.QuotaHealth) control.Conditi
 		level = control.Degraded
 	}
 	rescan, lasting := pools.QuotaHints(path)
-	return apiview.Condition("pool.quotas_inconsistent", pool, level, hint.List{rescan, lasting}, "%s.", pools.QuotaProblem(pool, health))
+	return apiview.ConditionAt(level, warncode.PoolQuotasInconsistent, phrase.Of(pool), hint.List{rescan, lasting}, "%s.", pools.QuotaProblem(pool, health))
 }
 
 // spaceConditions reports low space, a paused balance and mixed RAID profiles in a writable
@@ -155,18 +149,18 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	var list []control.Condition
 	switch least := pools.Reserve(h.Space); {
 	case h.Free == 0 && h.Data > least:
-		list = append(list, apiview.Condition(codeLowSpace, pool, control.Critical, hint.List{
+		list = append(list, apiview.ConditionAt(control.Critical, warncode.PoolLowSpace, phrase.Of(pool), hint.List{
 			hint.Shell("sudo btrfs balance start -dusage=60 %s", path).Intro("delete some files or snapshots, wait for a minute, then"),
 			hint.Shell("sudo btrfs device add DEVICE %s", path).Intro("if that finds no space, add any disk until it is done, and remove it again"),
 		},
 			"pool %s is out of metadata space, although %s are free for data.", pool, quantity.Size(h.Data)))
 	case h.Free < least:
-		list = append(list, apiview.Condition(codeLowSpace, pool, control.Degraded,
+		list = append(list, apiview.Condition(warncode.PoolLowSpace, phrase.Of(pool),
 			hint.List{hint.Shell("sudo btrfs filesystem usage %s", path)},
 			"pool %s has %s free; nothing is received into its last %d%%.", pool, quantity.Size(h.Free), pools.ReservePercent))
 	}
 	if h.BalancePaused {
-		return append(list, apiview.Condition("pool.balance_paused", pool, control.Degraded,
+		return append(list, apiview.Condition(warncode.PoolBalancePaused, phrase.Of(pool),
 			hint.List{hint.Shell("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
 	}
 	if slices.ContainsFunc(h.Devices, func(d btrfs.Device) bool { return d.Missing }) {

@@ -101,7 +101,7 @@ func TestHealthConditions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var got []string
 			for _, w := range healthConditions("tank", "/mnt/tank", hint.Text("sudo mount /mnt/tank"), !c.unused, c.health) {
-				got = append(got, w.Level+": "+strings.Join(append([]string{w.Text}, w.Hints.Strings()...), " | "))
+				got = append(got, w.Level+": "+strings.Join(append([]string{w.Text.String()}, w.Hints.Strings()...), " | "))
 			}
 			if diff := cmp.Diff(c.want, strings.Join(got, "\n")); diff != "" {
 				t.Error(diff)

@@ -5,11 +5,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/apiview"
 )
-
-const codeMixedProfiles = "pool.mixed_profiles"
 
 // profileConditions reports the chunks that have less redundancy than the rest of a pool. Empty ones are only a notice.
 func profileConditions(pool, path string, h btrfs.Health) (list []control.Condition) {
@@ -19,16 +19,16 @@ func profileConditions(pool, path string, h btrfs.Health) (list []control.Condit
 		subject := pool + " " + w.Kind
 		switch {
 		case w.Kind != btrfs.SystemKind:
-			list = append(list, apiview.Condition(codeMixedProfiles, subject, control.Degraded, hints,
+			list = append(list, apiview.Condition(warncode.PoolMixedProfiles, phrase.Of(subject), hints,
 				"part of the %s of pool %s is stored as %s, which has less redundancy than the rest, %s.", w.Kind, pool, w.Profile, w.Rest))
 		case hasWeakMetadata, h.BalanceRunning: // the conversion of the metadata includes them
 		default:
-			list = append(list, apiview.Condition(codeMixedProfiles, subject, control.Degraded, hints,
+			list = append(list, apiview.Condition(warncode.PoolMixedProfiles, phrase.Of(subject), hints,
 				"the system chunk of pool %s, without which it cannot be mounted, is stored as %s instead of %s.", pool, w.Profile, w.Rest))
 		}
 	}
 	if len(h.Weak) == 0 && len(h.Leftovers) > 0 && !h.BalanceRunning {
-		list = append(list, apiview.Condition("pool.leftover_profiles", pool, control.Note, hints,
+		list = append(list, apiview.Condition(warncode.PoolLeftoverProfiles, phrase.Of(pool), hints,
 			"pool %s has empty %s chunks beside its %s ones; nothing is at risk.", pool, h.Leftovers[0].Profile, h.Leftovers[0].Rest))
 	}
 	return list

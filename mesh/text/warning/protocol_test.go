@@ -22,7 +22,7 @@ func TestApplianceConditions_Protocol(t *testing.T) {
 	} {
 		peer := control.Appliance{Name: "nas-b", Version: "0.1.0-dev", State: tt.state, Protocol: tt.protocol}
 		got := applianceConditions(peer, time.Now(), time.UTC)
-		if len(got) != 1 || !strings.Contains(got[0].Text, tt.want) {
+		if len(got) != 1 || !strings.Contains(got[0].Text.String(), tt.want) {
 			t.Errorf("%s with protocol %d: %+v, want %q", tt.state, tt.protocol, got, tt.want)
 		}
 	}

@@ -6,16 +6,16 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/plan"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
-
-const codeFormerPlace = "place.former"
 
 // formerPlaces warns about each place of a lost appliance that its successor does not use yet. It is only a notice once
 // the owner has dismissed it, or has disabled the only policy that used the place.
@@ -53,10 +53,10 @@ func (svc *Service) formerPlace(place state.FormerPlace, inv *inventory.Inventor
 		name = describeStranger(place, inv.TasksOf(svc.Me))
 	}
 	hints := svc.View.Adviser.ForFormerPlace(inv, place)
-	hints = append(hints, hint.NoticeDismiss.For(codeFormerPlace, subject).Remark("to do without it"))
+	hints = append(hints, hint.NoticeDismiss.For(warncode.PlaceFormer, subject).Remark("to do without it"))
 	target := state.PolicyTarget{Appliance: place.Holder, Pool: place.Pool}
 	hints = hints.Append(svc.View.Adviser.ForAbsentPlace(inv, svc.Me, target)...)
-	return apiview.Condition(codeFormerPlace, subject, control.Degraded, hints,
+	return apiview.Condition(warncode.PlaceFormer, phrase.Of(subject), hints,
 		"%s had copies before the recovery, and gets none now. It may have newer work.", name)
 }
 
@@ -94,9 +94,9 @@ func (svc *Service) recoveryTests(me state.Appliance, inv *inventory.Inventory) 
 func failedRecoveryTests(tests []control.LastRecoveryTest) (list []control.Condition) {
 	for _, test := range seq.Filter(tests, func(t control.LastRecoveryTest) bool { return !t.FailedAt.IsZero() }) {
 		place := test.Appliance + ":" + test.Pool
-		list = append(list, apiview.Condition("recovery.test_failed", place, control.Degraded,
+		list = append(list, apiview.Condition(warncode.RecoveryTestFailed, phrase.Of(place),
 			hint.List{step.TestRecovery(place).Remark("shows the cause, or ends this warning")},
-			"%s did not pass its last recovery test.", place))
+			"%s did not pass its last recovery test.", phrase.PlaceAt(place)))
 	}
 	return list
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
@@ -24,7 +25,7 @@ func (svc *Service) placesOnSameDisk(me state.Appliance, inv *inventory.Inventor
 			hint.Say("lsblk  # choose a place on another disk"),
 			hint.NoticeDismiss.For(d.Code, d.Subject).Remark("to count it anyway"),
 		}
-		c := apiview.Condition(d.Code, d.Subject, control.Degraded, hints,
+		c := apiview.ConditionAt(control.Degraded, d.Code, phrase.Of(d.Subject), hints,
 			"%s is on the same disk as pool %s, so its copies would be lost with the shares.", t.TargetPool, t.PoolName)
 		c.Scope.Evidence = d.Text
 		if !slices.ContainsFunc(shares, func(p health.Protection) bool { return svc.explains(c, inv, p) }) {

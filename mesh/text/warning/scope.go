@@ -7,14 +7,15 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/advice"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
-	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 )
 
@@ -29,8 +30,8 @@ const codeUncontinued = "share.uncontinued"
 
 // Codes of the conditions that keep every run to an appliance, or every run from or into a pool, from working.
 var (
-	applianceFaults = []string{codeOffline, apiview.CodeUnreachable, codeRejects, apiview.CodeIncompatible}
-	poolFaults      = []string{codePoolGone, "pool.unreadable", "pool.aborted", "pool.rescue", codeReadOnly}
+	applianceFaults = []string{warncode.ApplianceOffline, warncode.ApplianceUnreachable, warncode.ApplianceRejects, warncode.ApplianceIncompatible}
+	poolFaults      = []string{warncode.PoolGone, warncode.PoolUnreadable, warncode.PoolAborted, warncode.PoolRescue, warncode.PoolReadOnly}
 )
 
 // placeErrors are the errors of a run that concern its place rather than its share. The empty code stands
@@ -48,16 +49,16 @@ func (svc *Service) obstacle(list []control.Condition, t inventory.Task, isFull 
 	target := svc.Peers.NameOf(t.Target)
 	return slices.IndexFunc(list, func(c control.Condition) bool {
 		switch {
-		case c.Code == codeReadOnly && c.Level == control.Note: // it holds up no copy
+		case c.Code == warncode.PoolReadOnly && c.Level == control.Note: // it holds up no copy
 			return false
-		case c.Code == codeVaultOnSource:
+		case c.Code == warncode.VaultOnSource:
 			return c.Subject == t.TargetPool && svc.copiesToOwnDisk(t)
 		case slices.Contains(applianceFaults, c.Code):
 			return c.Subject == target
-		case slices.Contains(poolFaults, c.Code), c.Code == codeLowSpace && isFull:
+		case slices.Contains(poolFaults, c.Code), c.Code == warncode.PoolLowSpace && isFull:
 			return isLocal && c.Subject == t.PoolName || t.Target == svc.Me && c.Subject == t.TargetPool
 		default:
-			return isLocal && (c.Code == codeStateFull || c.Code == CodeServiceOff)
+			return isLocal && (c.Code == warncode.StateFull || c.Code == warncode.ServiceOff)
 		}
 	})
 }
@@ -90,12 +91,12 @@ func (svc *Service) scopeTasks(list []control.Condition, inv *inventory.Inventor
 		}
 		if hasCondition && isListed && root >= 0 {
 			list[i].Scope = effectOf(list[root], list[i].Scope)
-			list[i].Scope.Effect = list[root].Code != codeLowSpace // the hints of the task say how to free space
+			list[i].Scope.Effect = list[root].Code != warncode.PoolLowSpace // the hints of the task say how to free space
 		}
-		if backlog, isListed := index[control.CauseID{Code: codeBacklog, Subject: t.Name}]; isListed {
+		if backlog, isListed := index[control.CauseID{Code: warncode.BacklogIncomplete, Subject: t.Name}]; isListed {
 			list[backlog].Scope = control.Scope{
-				Cause: control.CauseID{Code: codeBacklog, Subject: t.Pool}, Shares: []string{t.Share}, Appliances: []string{t.Target},
-				Summary: "unsent snapshots in pool " + t.Pool + " are not all kept", CommonHints: hint.List{hint.Status.Switch("--check")},
+				Cause: control.CauseID{Code: warncode.BacklogIncomplete, Subject: t.Pool}, Shares: []string{t.Share}, Appliances: []string{t.Target},
+				Summary: phrase.Sprintf("unsent snapshots in pool %s are not all kept", t.Pool), CommonHints: hint.List{hint.Status.Switch("--check")},
 			}
 		}
 	}
@@ -117,25 +118,25 @@ func (svc *Service) taskScope(t control.Task, entry inventory.Task) control.Scop
 		place = svc.Name() + ":" + t.Pool
 	}
 	scope := control.Scope{
-		Cause: control.CauseID{Code: CodeOf(t.Code), Subject: place}, Shares: []string{t.Share}, Appliances: []string{t.Target},
-		Summary: "runs to " + place + " fail: " + strings.TrimSuffix(t.Reason, "."),
+		Cause: control.CauseID{Code: warncode.RefusedTask(t.Code), Subject: place}, Shares: []string{t.Share}, Appliances: []string{t.Target},
+		Summary: phrase.Sprintf("runs to %s fail: %s", phrase.PlaceAt(place), t.Reason.Clause()),
 	}
 	if len(t.Hints) == 0 {
 		scope.CommonHints = hint.List{hint.History.Switch("--failed"), hint.Sync}
 	}
 	switch {
 	case t.Code == "":
-		scope.Cause.Code = codeTaskLate
-		scope.Summary = "the copies on " + place + " are late"
+		scope.Cause.Code = warncode.TaskLate
+		scope.Summary = phrase.Sprintf("the copies on %s are late", phrase.PlaceAt(place))
 		scope.CommonHints = hint.List{hint.TaskList.Switch("--late"), hint.Sync}
 		scope.Symptom = true
 	case t.LocalOnly, svc.lacksSpaceOnSource(t):
 		scope.Cause.Subject = svc.Name() + ":" + t.Pool
 		scope.Appliances = nil
-		scope.Summary = "snapshots in pool " + t.Pool + " fail: " + strings.TrimSuffix(t.Reason, ".")
+		scope.Summary = phrase.Sprintf("snapshots in pool %s fail: %s", t.Pool, t.Reason.Clause())
 	case !slices.Contains(placeErrors, t.Code):
 		scope.Cause.Subject = svc.Name()
-		scope.Summary = "several tasks fail, such as " + t.Name + ": " + cmp.Or(t.Reason, t.Code)
+		scope.Summary = phrase.Sprintf("several tasks fail, such as %s: %s", t.Name, cmp.Or(t.Reason, phrase.Of(t.Code)))
 		scope.Incident = true
 	}
 	return scope
@@ -166,7 +167,7 @@ func (svc *Service) firstCopyScope(source certs.ID, share string) control.Scope 
 	name := svc.Peers.NameOf(source)
 	return control.Scope{
 		Cause: control.CauseID{Code: codeFirstCopy, Subject: name}, Shares: []string{share}, Appliances: []string{name},
-		Summary:     "first copies from " + name + " are in progress",
+		Summary:     phrase.Sprintf("first copies from %s are in progress", name),
 		CommonHints: hint.List{svc.View.On(source, hint.TaskList)},
 		Symptom:     true, Expected: true,
 	}
@@ -206,30 +207,32 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	name := svc.Peers.NameOf(source)
 	scope := control.Scope{
 		Cause: control.CauseID{Code: "share." + string(p.Status), Subject: name}, Shares: []string{p.Name}, Appliances: []string{name},
-		Summary: "shares of " + svc.View.SourceName(p) + " " + cmp.Or(shareSummaries[p.Status], "are not safe"),
+		Summary: phrase.Sprintf("shares of %s %s", svc.View.SourceName(p), cmp.Or(shareSummaries[p.Status], "are not safe")),
 	}
 	if advice.AwaitsRecovery(p) {
 		scope.Summary = "shares have not been recovered from their vault"
 	}
 	if svc.View.Adviser.HasUnknownOwner(p) {
-		scope.Summary = "shares of " + svc.View.SourceName(p) + " have copies here, but that appliance is not paired with this one"
+		scope.Summary = phrase.Sprintf("shares of %s have copies here, but that appliance is not paired with this one",
+			svc.View.SourceName(p))
 	}
 	if p.Recovered {
 		scope.Cause.Code = codeUncontinued
-		scope.Summary = "shares of " + name + " have been recovered, but nothing continues some of their copies yet"
+		scope.Summary = phrase.Sprintf("shares of %s have been recovered, but nothing continues some of their copies yet", name)
 	}
 	if svc.View.Adviser.IsLostWithDisk(p) {
 		scope.Cause.Code = codeLost
-		scope.Summary = "shares of " + name + " are missing together with their local snapshots, and have not been recovered"
+		scope.Summary = phrase.Sprintf("shares of %s are missing together with their local snapshots, and have not been recovered", name)
 		scope.CommonHints = svc.View.Adviser.ForLostDisk(p)
 	}
 	if member := svc.View.Adviser.MovedTo(p); member != "" {
 		scope.Cause.Subject = name + " to " + member
-		scope.Summary = "shares of " + name + " have moved to " + member + " with their disk, but their old tasks still wait for them"
+		scope.Summary = phrase.Sprintf("shares of %s have moved to %s with their disk, but their old tasks still wait for them",
+			name, member)
 	}
 	if _, ignoresAll := p.IgnoringTask(); ignoresAll {
 		scope.Cause.Code = codeAllIgnored
-		scope.Summary = "shares of " + name + " have empty copies, because the patterns leave out every file"
+		scope.Summary = phrase.Sprintf("shares of %s have empty copies, because the patterns leave out every file", name)
 		return scope
 	}
 	lacksParts := p.Status == health.Incomplete && len(p.Omits) == 0
@@ -258,14 +261,14 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	}
 	// A share keeps its cause while its status worsens, as from offline to late.
 	place := svc.Peers.NameOf(behind[0].Target) + ":" + behind[0].TargetPool
-	scope.Cause = control.CauseID{Code: "share." + string(health.Late), Subject: name + " to " + place}
-	scope.Summary = "shares of " + name + " have no current copy on " + place
+	scope.Cause = control.CauseID{Code: "share." + string(health.Late), Subject: phrase.Sprintf("%s to %s", name, phrase.PlaceAt(place)).String()}
+	scope.Summary = phrase.Sprintf("shares of %s have no current copy on %s", name, phrase.PlaceAt(place))
 	if failure := cmp.Or(behind[0].Fault.Text, behind[0].Failure); failure != "" {
-		scope.Summary += ": " + strings.TrimSuffix(failure, ".")
+		scope.Summary += phrase.Sprintf(": %s", strings.TrimSuffix(failure, "."))
 	}
 	switch steps := svc.View.Adviser.ForCause(p); {
 	case p.Status == health.Offline:
-		scope.Summary = "the copies from " + name + " on " + place + " are offline"
+		scope.Summary = phrase.Sprintf("the copies from %s on %s are offline", name, phrase.PlaceAt(place))
 	case len(steps) > 0:
 		scope.CommonHints = steps
 	default:
@@ -325,9 +328,9 @@ func (svc *Service) scopeConsequences(list []control.Condition, unsafe []unsafeS
 func attributeTasks(list []control.Condition, tasks []inventory.Task, c control.Condition) {
 	for i, other := range list {
 		isOwn := slices.ContainsFunc(tasks, func(t inventory.Task) bool { return t.Name == other.Subject })
-		if isOwn && (strings.HasPrefix(other.Code, "task.") || other.Code == codeBacklog) {
+		if isOwn && (strings.HasPrefix(other.Code, "task.") || other.Code == warncode.BacklogIncomplete) {
 			list[i].Scope = effectOf(c, other.Scope)
-			if other.Code != codeBacklog { // the hints of the last run know nothing of a restore since
+			if other.Code != warncode.BacklogIncomplete { // the hints of the last run know nothing of a restore since
 				list[i].Hints = c.Hints
 			}
 		}
@@ -351,7 +354,7 @@ func (svc *Service) replicaScope(code string, r inventory.Route, share, fault st
 	place := holder + ":" + r.Pool
 	return control.Scope{
 		Cause: control.CauseID{Code: code, Subject: place}, Shares: []string{share}, Appliances: []string{holder},
-		Summary: "replicas on " + place + " " + fault,
+		Summary: phrase.Sprintf("replicas on %s %s", phrase.PlaceAt(place), fault),
 	}
 }
 
@@ -363,7 +366,7 @@ func shareOf(inv *inventory.Inventory, c inventory.Copy) string {
 
 // noteScope groups the notices with one code. The empty subject dismisses all of them.
 func noteScope(code, share, summary string) control.Scope {
-	return control.Scope{Cause: control.CauseID{Code: code}, Shares: []string{share}, Summary: summary}
+	return control.Scope{Cause: control.CauseID{Code: code}, Shares: []string{share}, Summary: phrase.Of(summary)}
 }
 
 // scopeAppliances notes which appliance each condition about a member is about.

@@ -1,15 +1,16 @@
 package warning
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/text/apiview"
@@ -41,8 +42,8 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 		source := t.Share.Appliance
 		if (source == svc.Me || t.Target == svc.Me) && t.Phase.Runs() && inv.Missing(t) {
 			fix := svc.View.On(source, hint.TaskRun.For(t.Name).Switch("--wait"))
-			missing := apiview.Condition("replica.missing", svc.replicaSubject(t.Route()), control.Degraded, hint.List{fix},
-				"the replica of %s is missing from %s:%s.", t.ShareName, svc.Peers.NameOf(t.Target), t.TargetPool)
+			missing := apiview.Condition(warncode.ReplicaMissing, svc.replicaSubject(t.Route()), hint.List{fix},
+				"the replica of %s is missing from %s.", t.ShareName, phrase.Place(svc.Peers.NameOf(t.Target), t.TargetPool))
 			missing.Scope = svc.replicaScope(missing.Code, t.Route(), t.ShareName, "are missing")
 			missing.Scope.CommonHints = hint.List{svc.View.On(source, hint.Sync)}
 			list = append(list, missing)
@@ -66,8 +67,8 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 				svc.View.On(c.ID.Holder, hint.Verify.For(c.Address).Switch("--deep")))
 		}
 		hints = append(hints, svc.View.On(c.ID.Holder, hint.SnapshotList.For(c.Address)))
-		unusable := apiview.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
-			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State)
+		unusable := apiview.ConditionAt(control.Critical, "replica."+string(c.State), svc.copySubject(c), hints,
+			"%s on %s is %s and does not count as a copy.", phrase.Replica(c.Address), svc.View.PlaceName(c), c.State)
 		unusable.Scope = svc.replicaScope(unusable.Code, c.Route(), shareOf(inv, c), "are "+string(c.State)+" and do not count as copies")
 		unusable.Scope.Incident = true
 		isStopped := hasWriter && (t.Phase == task.Archived || t.Phase == task.Disabled)
@@ -91,7 +92,7 @@ func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) c
 	warning.Hints = append(warning.Hints, accept, remove)
 	// A dismissal lasts until the text changes, and must not cover the snapshots of later runs.
 	if c.SnapshotName != "" {
-		warning.Text += " Its newest snapshot is " + shell.Plain(c.SnapshotName) + "."
+		warning.Text += phrase.Sprintf(" Its newest snapshot is %s.", shell.Plain(c.SnapshotName))
 	}
 	warning.Scope.CommonHints = hint.List{
 		hint.Status.Switch("--check").Remark("shows the commands for each copy"),
@@ -100,13 +101,13 @@ func (svc *Service) withoutRepair(warning control.Condition, c inventory.Copy) c
 	return warning
 }
 
-func (svc *Service) replicaSubject(r inventory.Route) string {
-	return fmt.Sprintf("%s@%s on %s:%s", r.Key, svc.Peers.NameOf(r.Source), svc.Peers.NameOf(r.Target), r.Pool)
+func (svc *Service) replicaSubject(r inventory.Route) phrase.Text {
+	return phrase.Sprintf("%s@%s on %s", r.Key, svc.Peers.NameOf(r.Source), phrase.Place(svc.Peers.NameOf(r.Target), r.Pool))
 }
 
-func (svc *Service) copySubject(c inventory.Copy) string {
+func (svc *Service) copySubject(c inventory.Copy) phrase.Text {
 	if c.ID.Holder == svc.Me {
-		return c.Address
+		return phrase.Of(c.Address)
 	}
 	return svc.replicaSubject(c.Route())
 }
@@ -119,7 +120,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 	var unsafe, diverged, takenOver []unsafeShare
 	for _, p := range shares {
 		if p.Goal.Surplus != "" && p.CurrentCopies() > p.Goal.Wanted {
-			surplus := apiview.Condition("policy.surplus", p.Goal.Surplus, control.Note,
+			surplus := apiview.Condition(warncode.PolicySurplus, phrase.Of(p.Goal.Surplus),
 				hint.List{hint.TaskArchive.For(p.Goal.Surplus)},
 				"%s has %d copies, and policy %s wants %d.", p.Name, p.CurrentCopies(), p.Goal.Policy, p.Goal.Wanted)
 			surplus.Scope = noteScope(surplus.Code, p.Name, "shares have more copies than their policy wants")
@@ -165,13 +166,13 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 
 // isOnlyAbsence reports whether an absent member is all that p suffers from. A note would then only repeat the warning.
 func isOnlyAbsence(cause control.Condition, p health.Protection) bool {
-	isAbsence := cause.Code == codeOffline || cause.Code == apiview.CodeUnreachable
+	isAbsence := cause.Code == warncode.ApplianceOffline || cause.Code == warncode.ApplianceUnreachable
 	return isAbsence && !p.Goal.IsShort()
 }
 
 // explains reports whether c is a reason for the status of p.
 func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p health.Protection) bool {
-	isAboutCopy := func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy) }
+	isAboutCopy := func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy).String() }
 	if code, isAlarm := alarmCodes[p.Status]; isAlarm {
 		isOnSource := p.Share.Appliance == svc.Me && c.Subject == p.PoolName+":"+p.Name
 		return c.Code == code && (isOnSource || slices.ContainsFunc(p.Copies, isAboutCopy))
@@ -185,26 +186,26 @@ func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p he
 	local := p.Share.Appliance == svc.Me
 	return slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool {
 		switch kind, _, _ := strings.Cut(c.Code, "."); {
-		case c.Code == CodeServiceOff:
+		case c.Code == warncode.ServiceOff:
 			return (local || t.Target == svc.Me) && (p.Status == health.Late || p.Status == health.Pending)
-		case c.Code == codePoolGone:
+		case c.Code == warncode.PoolGone:
 			return (local && c.Subject == t.PoolName) || (t.Target == svc.Me && c.Subject == t.TargetPool)
-		case c.Code == codeVaultUnconfirmed, c.Code == codeVaultUnchecked, c.Code == codeVaultInMemory:
+		case c.Code == warncode.VaultUnconfirmed, c.Code == warncode.VaultUnchecked, c.Code == warncode.VaultInMemory:
 			return local && c.Subject == t.TargetPool
-		case c.Code == codeVaultOnSource:
+		case c.Code == warncode.VaultOnSource:
 			return c.Subject == t.TargetPool && svc.copiesToOwnDisk(t)
-		case c.Code == inventory.CodeSameDisk:
+		case c.Code == warncode.PlaceSameDisk:
 			return local && isAboutDiskOf(c, t)
-		case c.Code == codeOverdue:
+		case c.Code == warncode.DiskOverdue:
 			return c.Subject == svc.Peers.NameOf(t.Target)+":"+t.TargetPool && (hasOnlyDisksAway(inv, p) || t.Due)
-		case c.Code == codeAllAway:
+		case c.Code == warncode.DiskAllAway:
 			return c.Subject == svc.Peers.NameOf(p.Share.Appliance) && hasOnlyDisksAway(inv, p)
 		case kind == "appliance":
 			return c.Subject == svc.Peers.NameOf(t.Target) || c.Subject == svc.Peers.NameOf(p.Share.Appliance)
 		case kind == "task":
 			return local && c.Subject == t.Name
 		case kind == "replica":
-			return c.Subject == svc.replicaSubject(t.Route()) || slices.ContainsFunc(p.Copies, isAboutCopy)
+			return c.Subject == svc.replicaSubject(t.Route()).String() || slices.ContainsFunc(p.Copies, isAboutCopy)
 		default:
 			return false
 		}

@@ -1,12 +1,12 @@
 package warning
 
 import (
-	"strings"
-
 	"btrmesh/btrfs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/sharetree"
 )
@@ -14,7 +14,7 @@ import (
 // addSilentSources adds its own shares to the warning about each member that is offline, and the ways to bring them back.
 func (svc *Service) addSilentSources(list []control.Condition, shares []health.Protection) {
 	for i, c := range list {
-		if c.Code != codeOffline {
+		if c.Code != warncode.ApplianceOffline {
 			continue
 		}
 		own := seq.Filter(shares, func(p health.Protection) bool {
@@ -32,7 +32,7 @@ func (svc *Service) addSilentSources(list []control.Condition, shares []health.P
 		if len(roots) == 1 {
 			unavailable = "share " + roots[0] + " is unavailable."
 		}
-		list[i].Text = strings.TrimSuffix(c.Text, ".") + ", so its " + unavailable
+		list[i].Text = phrase.Sprintf("%s, so its %s", c.Text.Clause(), unavailable)
 		list[i].Scope.Shares = append(c.Scope.Shares, names...)
 		if steps := svc.View.Adviser.ForSilentSource(own[0].Share.Appliance, own); len(steps) > 0 {
 			list[i].Hints = c.Hints.Without(step.InviteSuccessor(c.Subject)).Append(steps...)

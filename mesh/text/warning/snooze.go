@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -85,7 +87,7 @@ func (svc *Service) SnoozeNotices(snoozes []control.Snooze) []control.Condition 
 	var notices []control.Condition
 	for _, s := range snoozes {
 		end := hint.AlertSnooze.For("off").With("--appliance", s.Appliance).With("--share", s.Share)
-		notices = append(notices, apiview.Condition("alert.snoozed", cmp.Or(s.Appliance, s.Share), control.Note, hint.List{end},
+		notices = append(notices, apiview.Condition(warncode.AlertSnoozed, phrase.Of(cmp.Or(s.Appliance, s.Share)), hint.List{end},
 			"%s are snoozed until %s.", s.Subject(), s.Until.In(svc.Zone()).Format("2006-01-02 15:04")))
 	}
 	return notices

@@ -2,16 +2,17 @@ package warning
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/input"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/text/apiview"
 )
@@ -29,7 +30,7 @@ func withStandingFailures(tasks []control.Task) []control.Task {
 			t.Hints = t.Failure.Hints
 		}
 		if t.State == control.StateAway {
-			t.Hints = slices.Concat(hint.List{hint.Say("first plug in %s:%s", t.Target, t.TargetPool)}, t.Hints)
+			t.Hints = slices.Concat(hint.List{hint.Say("first plug in %s", phrase.Place(t.Target, t.TargetPool))}, t.Hints)
 		}
 		t.State = t.Failure.State
 		t.Code = t.Failure.Code
@@ -46,8 +47,8 @@ func withTasks(list []control.Condition, tasks []control.Task, canWait map[btrfs
 	}
 	effects := map[int][]control.Condition{}
 	for _, t := range tasks {
-		if t.Enabled && t.BacklogProblem != "" && !strings.HasSuffix(t.BacklogProblem, ": "+t.Reason) {
-			list = append(list, apiview.Condition(codeBacklog, t.Name, control.Degraded,
+		if t.Enabled && t.BacklogProblem != "" && !strings.HasSuffix(t.BacklogProblem, (": "+t.Reason).String()) {
+			list = append(list, apiview.Condition(warncode.BacklogIncomplete, phrase.Of(t.Name),
 				hint.List{hint.SnapshotList.For(t.Name)}, "%s cannot send, and %s.", t.Name, t.BacklogProblem))
 		}
 		own, ok := taskCondition(t)
@@ -75,7 +76,7 @@ const maxEffects = 3
 // withEffects returns c with the texts of the task conditions that it causes, at the worst of
 // their levels.
 func withEffects(c control.Condition, effects []control.Condition) control.Condition {
-	text := []string{strings.TrimSuffix(c.Text, ".")}
+	text := []phrase.Text{c.Text.Clause()}
 	c.Scope.Summary = text[0]
 	for i, e := range effects {
 		c.CanWait = c.CanWait && e.CanWait
@@ -87,9 +88,9 @@ func withEffects(c control.Condition, effects []control.Condition) control.Condi
 		}
 	}
 	if more := len(effects) - maxEffects; more > 0 {
-		text = append(text, quantity.Count(int64(more), "more task")+" affected")
+		text = append(text, phrase.Sprintf("%s affected", quantity.Count(int64(more), "more task")))
 	}
-	c.Text = strings.Join(text, "; ") + "."
+	c.Text = phrase.Sprintf("%s.", phrase.Join(text, "; "))
 	return c
 }
 
@@ -98,14 +99,14 @@ func stops(c control.Condition, t control.Task) bool {
 	if t.State == control.StateRefused || t.Progress != nil {
 		return false // it has a different problem, or is running
 	}
-	targetUnavailable := slices.Contains([]string{codeOffline, apiview.CodeUnreachable, apiview.CodeIncompatible}, c.Code) && c.Subject == t.Target
-	return c.Code == CodeServiceOff || targetUnavailable || c.Code == codePoolGone && c.Subject == t.Pool
+	targetUnavailable := slices.Contains([]string{warncode.ApplianceOffline, warncode.ApplianceUnreachable, warncode.ApplianceIncompatible}, c.Code) && c.Subject == t.Target
+	return c.Code == warncode.ServiceOff || targetUnavailable || c.Code == warncode.PoolGone && c.Subject == t.Pool
 }
 
 // taskCondition returns the condition of a task, if it has one. The text lacks the reason and
 // the full stop.
 func taskCondition(t control.Task) (control.Condition, bool) {
-	c := control.Condition{Code: codeTaskLate, Subject: t.Name, Level: control.Degraded, Hints: t.Hints}
+	c := control.Condition{Code: warncode.TaskLate, Subject: t.Name, Level: control.Degraded, Hints: t.Hints}
 	if len(c.Hints) == 0 {
 		c.Hints = hint.List{hint.TaskHistory.For(t.Name)}
 	}
@@ -114,23 +115,20 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 		lateness = health.OK
 	}
 	if lateness != health.OK {
-		c.Text = fmt.Sprintf("%s is late (lag %s, interval %s)", t.Name,
+		c.Text = phrase.Sprintf("%s is late (lag %s, interval %s)", t.Name,
 			quantity.Duration(quantity.Seconds(*t.LagSeconds).Round(time.Second)), input.SecondsText(t.EverySeconds))
 	}
 	switch {
 	case !t.Enabled:
 		return c, false
 	case t.State == control.StateRefused:
-		c.Code, c.Level, c.Text = CodeOf(t.Code), control.Critical, t.Name+" is refused"
+		c.Code, c.Level, c.Text = warncode.RefusedTask(t.Code), control.Critical, phrase.Sprintf("%s is refused", t.Name)
 	case lateness == health.Critical:
 		c.Level = control.Critical
 	case t.State == control.StateFailed:
-		c.Code, c.Text = "task.failed", t.Name+" failed"
+		c.Code, c.Text = warncode.TaskFailed, phrase.Sprintf("%s failed", t.Name)
 	case t.State != control.StateLate || lateness == health.OK:
 		return c, false
 	}
 	return c, true
 }
-
-// CodeOf returns the condition code for a task that is refused with the given error code.
-func CodeOf(refusal string) string { return "task." + refusal }

@@ -3,8 +3,9 @@ package warning
 import (
 	"slices"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/facts/advice"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
@@ -19,7 +20,7 @@ func (svc *Service) withoutDiskSharers(me state.Appliance, shares []health.Prote
 			continue
 		}
 		owner := p.Share.Appliance
-		notice := apiview.Condition(advice.CodeUnknownOwner, owner.Short(), control.Note, nil,
+		notice := apiview.Condition(warncode.ApplianceUnknown, phrase.Of(owner.Short()), nil,
 			"%s is not paired with this appliance; if it only shares a disk, dismiss this notice to end the warnings about its shares.",
 			svc.View.SourceName(p))
 		notice.Scope.Evidence = owner.String()

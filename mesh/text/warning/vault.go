@@ -9,29 +9,20 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
 	"btrmesh/vault/s3"
 )
-
-// Codes of the conditions that keep the copies in an available vault from counting.
-const (
-	codeVaultUnconfirmed = "vault.unconfirmed"
-	codeVaultUnchecked   = "vault.unchecked"
-	codeVaultInMemory    = "vault.in_memory"
-	codeVaultOnSource    = "vault.on_source"
-)
-
-// CodeVaultSlow is the code of the notice that a vault is late with an answer.
-const CodeVaultSlow = "vault.slow"
 
 // harmShownFor is how long repaired damage is reported, unless the owner checks the vault.
 const harmShownFor = 7 * 24 * time.Hour
@@ -51,7 +42,7 @@ func (svc *Service) vaultConditions() (list []control.Condition) {
 func BrokenVault(broken vaultpool.Broken) control.Condition {
 	addAgain := hint.VaultAdd.For(broken.Name).ForBlank("LOCATION")
 	hints := hint.List{addAgain}.Append(step.ForgetVault(broken.Name))
-	return apiview.Condition(codePoolGone, model.VaultPool(broken.Name), control.Critical, hints,
+	return apiview.ConditionAt(control.Critical, warncode.PoolGone, phrase.Of(model.VaultPool(broken.Name)), hints,
 		"the local settings of vault %s cannot be read: %s.", broken.Name, shell.Plain(broken.Err.Error()))
 }
 
@@ -59,29 +50,29 @@ func BrokenVault(broken vaultpool.Broken) control.Condition {
 func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Condition) {
 	pool := v.View()
 	add := func(code string, fix hint.Hint, format string, args ...any) {
-		list = append(list, apiview.Condition(code, pool.Name, control.Degraded, hint.List{fix}, format, args...))
+		list = append(list, apiview.ConditionAt(control.Degraded, code, phrase.Of(pool.Name), hint.List{fix}, format, args...))
 	}
 	isExcused := pool.IsUnplugged() && !pool.IsSilent() && svc.mayBeAway(pool)
 	if pool.Problem != "" && !isExcused {
-		list = append(list, apiview.Condition(codePoolGone, pool.Name, control.Degraded, pool.Hints, "%s.", pool.Problem))
+		list = append(list, apiview.Condition(warncode.PoolGone, phrase.Of(pool.Name), pool.Hints, "%s.", pool.Problem))
 	}
 	if v.IsSlow() {
-		list = append(list, apiview.Condition(CodeVaultSlow, pool.Name, control.Note, nil, "vault %s has not answered yet.", v.Name()))
+		list = append(list, apiview.Condition(warncode.VaultSlow, phrase.Of(pool.Name), nil, "vault %s has not answered yet.", v.Name()))
 	}
 	if pool.IsOpen() && pool.Evidence.InMemory {
-		add(codeVaultInMemory, hint.VaultAdd.For(v.Name()).ForBlank("LOCATION").Intro("once its files are on a disk"),
+		add(warncode.VaultInMemory, hint.VaultAdd.For(v.Name()).ForBlank("LOCATION").Intro("once its files are on a disk"),
 			"vault %s does not count as a copy, because it is stored in memory and a restart erases it.", v.Name())
 	}
 	list = append(list, svc.vaultOnSource(v)...)
 	switch state := v.State(); {
 	case state.KeyRevoked:
 		revoked := fail.VaultKeyRevoked(v.Name())
-		list = append(list, apiview.Condition(codeVaultUnconfirmed, pool.Name, control.Degraded, revoked.Hints, "%s", revoked.Msg))
+		list = append(list, apiview.Condition(warncode.VaultUnconfirmed, phrase.Of(pool.Name), revoked.Hints, "%s", revoked.Msg))
 	case pool.Evidence.Unconfirmed && len(state.ChangingKeys) > 0:
-		add(codeVaultUnconfirmed, hint.VaultConfirm.For(v.Name()),
+		add(warncode.VaultUnconfirmed, hint.VaultConfirm.For(v.Name()),
 			"vault %s does not count as a copy until you enter its new recovery key; the old key may still open it.", v.Name())
 	case pool.Evidence.Unconfirmed:
-		add(codeVaultUnconfirmed, hint.VaultConfirm.For(v.Name()),
+		add(warncode.VaultUnconfirmed, hint.VaultConfirm.For(v.Name()),
 			"vault %s does not count as a copy until you enter its recovery key; without the key, nobody can read it.", v.Name())
 	}
 	check := hint.VaultCheck.For(v.Name())
@@ -89,21 +80,21 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 	switch {
 	case !pool.IsOpen():
 	case pool.Evidence.Unchecked && checkErr != nil:
-		list = append(list, apiview.Condition(codeVaultUnchecked, pool.Name, control.Degraded, retryHints(checkErr, check),
+		list = append(list, apiview.Condition(warncode.VaultUnchecked, phrase.Of(pool.Name), retryHints(checkErr, check),
 			"vault %s does not count as a copy, because it cannot be checked: %s.", v.Name(), reasonOf(checkErr)))
 	case v.IsSuspect():
-		add(codeVaultUnchecked, check,
+		add(warncode.VaultUnchecked, check,
 			"vault %s does not count as a copy until it is checked, because files are missing or unreadable.", v.Name())
 	case v.AwaitsFirstCheck():
-		add(codeVaultUnchecked, check, "vault %s does not count as a copy until it is checked at its new location.", v.Name())
+		add(warncode.VaultUnchecked, check, "vault %s does not count as a copy until it is checked at its new location.", v.Name())
 	}
 	if pool.IsOpen() && pruneErr != nil {
 		prune := hint.VaultPrune.For(v.Name())
-		list = append(list, apiview.Condition("vault.unpruned", pool.Name, control.Degraded, retryHints(pruneErr, prune),
+		list = append(list, apiview.Condition(warncode.VaultUnpruned, phrase.Of(pool.Name), retryHints(pruneErr, prune),
 			"the space of deleted snapshots in vault %s cannot be reclaimed: %s.", v.Name(), reasonOf(pruneErr)))
 	}
 	if harm := v.State().Harm; !harm.At.IsZero() && svc.Now().Sub(harm.At).Abs() < harmShownFor {
-		add("vault.harmed", check.Intro("when you have found the cause"), "%s.", describeHarm(v.Name(), harm))
+		add(warncode.VaultHarmed, check.Intro("when you have found the cause"), "%s.", describeHarm(v.Name(), harm))
 		harmed := &list[len(list)-1]
 		harmed.Scope.Incident = true
 		if isExcused {
@@ -126,7 +117,7 @@ func (svc *Service) vaultOnSource(v *vaultpool.Vault) []control.Condition {
 		hint.Sync.Intro("once its own disk is mounted there"),
 		hint.VaultAdd.For(v.Name()).ForBlank("LOCATION").Intro("once its files are on another disk"),
 	}
-	return []control.Condition{apiview.Condition(codeVaultOnSource, pool.Name, control.Degraded, hints,
+	return []control.Condition{apiview.Condition(warncode.VaultOnSource, phrase.Of(pool.Name), hints,
 		"vault %s does not count as a copy of the shares in pool %s, because %s is in that pool too.",
 		v.Name(), tasks[i].PoolName, shell.Plain(pool.Path))}
 }
@@ -156,12 +147,12 @@ func (svc *Service) bucketConditions(v *vaultpool.Vault) []control.Condition {
 	_, reason := v.State().Protection.ResistsRoot()
 	isUnversioned := reason == s3.ReasonVersioningOff || reason == s3.ReasonUnknown
 	for i, c := range list {
-		if c.Code != apiview.CodeVaultExposed && c.Code != apiview.CodeVaultLocks {
+		if c.Code != warncode.VaultExposed && c.Code != warncode.VaultLocksExpire {
 			continue
 		}
 		c.Hints = append(c.Hints, hint.NoticeDismiss.For(c.Code, c.Subject).Remark("to accept this"))
 		list[i] = dismissible(me, c)
-		if c.Code == apiview.CodeVaultExposed && isUnversioned {
+		if c.Code == warncode.VaultExposed && isUnversioned {
 			list[i].Level = control.Note
 		}
 	}
@@ -174,7 +165,7 @@ func retryHints(failure error, retry hint.Hint) hint.List {
 	return append(remedies, retry)
 }
 
-func reasonOf(err error) string { return strings.TrimSuffix(problem.AsError(err).Msg, ".") }
+func reasonOf(err error) phrase.Text { return problem.AsError(err).Msg.Clause() }
 
 func describeHarm(vault string, harm vaultpool.Harm) string {
 	var losses []string

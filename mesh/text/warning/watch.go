@@ -2,20 +2,20 @@ package warning
 
 import (
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
+	"btrmesh/mesh/core/warncode"
 )
 
 // ends maps the code of each condition that is published as an event to the type of the event
 // for its end. Other changes are published where they happen.
 var ends = map[string]string{
-	codeTaskLate: "task.on_time", codeLowSpace: "pool.enough_space", codeDeviceError: "pool.no_device_error",
-	"replica.missing": "replica.not_missing", codeMassChange: "guard.cleared", codeAbandoned: "snapshot.acknowledged",
+	warncode.TaskLate: "task.on_time", warncode.PoolLowSpace: "pool.enough_space", warncode.PoolDeviceError: "pool.no_device_error",
+	"replica.missing": "replica.not_missing", warncode.GuardMassChange: "guard.cleared", warncode.SnapshotAbandoned: "snapshot.acknowledged",
 }
 
 // watched is a set of current conditions. It is safe for concurrent use.
@@ -61,7 +61,7 @@ func (svc *Service) publish(found []control.Condition, tasks []control.Task) {
 	svc.watched.update(found, svc.Now())
 	begun, over := svc.published.update(eventConditions(found, tasks), svc.Now())
 	for _, c := range begun {
-		event.ConditionBegan(c.Code, c.Subject, strings.TrimSuffix(c.Text, ".")).Publish(svc.Log)
+		event.ConditionBegan(c.Code, c.Subject, c.Text.Clause().String()).Publish(svc.Log)
 	}
 	for _, c := range over {
 		event.ConditionEnded(ends[c.Code], c.Subject).Publish(svc.Log)
@@ -71,9 +71,9 @@ func (svc *Service) publish(found []control.Condition, tasks []control.Task) {
 // eventConditions returns the conditions that are published as events. It lists each late task
 // separately, whatever the cause.
 func eventConditions(found []control.Condition, tasks []control.Task) []control.Condition {
-	list := seq.Filter(found, func(c control.Condition) bool { return c.Code != codeTaskLate && ends[c.Code] != "" })
+	list := seq.Filter(found, func(c control.Condition) bool { return c.Code != warncode.TaskLate && ends[c.Code] != "" })
 	for _, t := range tasks {
-		if c, ok := taskCondition(t); ok && c.Code == codeTaskLate {
+		if c, ok := taskCondition(t); ok && c.Code == warncode.TaskLate {
 			list = append(list, c)
 		}
 	}

@@ -5,12 +5,14 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"btrmesh/internal/hint"
 )
 
 // Consequences is what a form that changes live data shows before it acts.
 type Consequences struct {
 	Shares   []ShareChoice
-	Cautions []string // hints about what may be lost, or should be done first
+	Cautions hint.List // about what may be lost, or should be done first
 
 	Plan          *RestorePreview // nil if nothing is restored
 	Changes, Kept []string
@@ -86,8 +88,8 @@ func withoutCommonPool(choices []ShareChoice) []ShareChoice {
 type RestorePreview struct {
 	Rows     []RestoreRow
 	Steps    []string // sentences below the table
-	Cautions []string // hints
-	IsFolded bool     // the form lists the shares already, and no row needs attention
+	Cautions hint.List
+	IsFolded bool // the form lists the shares already, and no row needs attention
 }
 
 // RestoreRow is one share or nested subvolume.

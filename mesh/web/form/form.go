@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -23,7 +24,7 @@ import (
 // A form lives for one HTTP request.
 type Form struct {
 	Title  string
-	Intro  []string        // paragraphs
+	Intro  []phrase.Text   // paragraphs
 	Fixed  *RestorePreview // a plan that does not depend on the fields, or nil
 	Fields []*Field
 	Button string
@@ -41,7 +42,7 @@ type Form struct {
 	// restore, if not nil, takes the place of preview in a form that restores whole shares. Its result may accompany an error.
 	PlanRestore func(context.Context) (*RestorePreview, error)
 	// warn, if not nil, returns effects that the user must confirm before submit runs.
-	Warn func(context.Context) ([]string, error)
+	Warn func(context.Context) ([]phrase.Text, error)
 	// explain, if not nil, takes the place of preview and warn in a form that changes live data.
 	Explain explainFunc
 	Submit  func(context.Context) (Outcome, error)
@@ -63,10 +64,10 @@ func WithoutBookkeeping(values url.Values) url.Values {
 
 // Outcome is the result of an action.
 type Outcome struct {
-	Notice  string    // shown once; may be empty
-	Files   []string  // sentences that name files, shown as they are
-	Details []string  // may be sentences of the daemon
-	Hints   hint.List // what may follow
+	Notice  phrase.Text   // shown once; may be empty
+	Files   []string      // sentences that name files, shown as they are
+	Details []phrase.Text // may be sentences of the daemon
+	Hints   hint.List     // what may follow
 	// IsWarning means that the work is done, but Hints has a warning.
 	IsWarning bool
 	// Invitation is a line for another appliance. It contains a secret, so a job must not return one.
@@ -75,7 +76,9 @@ type Outcome struct {
 	LeadsOn    bool   // next is a further step, which the set-up must not skip
 }
 
-func Done(format string, args ...any) Outcome { return Outcome{Notice: fmt.Sprintf(format, args...)} }
+func Done(format string, args ...any) Outcome {
+	return Outcome{Notice: phrase.Sprintf(format, args...)}
+}
 
 // OneButton returns a form without fields that calls one API method.
 func OneButton[Req, Resp any](label string, call func(context.Context, Req) (Resp, error), req Req) *Form {
@@ -92,7 +95,7 @@ type State struct {
 	Back     string
 	Stored   string         // the value of ShownParam
 	Error    *problem.Error // belongs to no field
-	Warnings []string       // await confirmation
+	Warnings []phrase.Text  // await confirmation
 	Preview  []control.Fact
 	Restore  *RestorePreview
 	Refusal  *problem.Error // why there is no preview, or why the action would fail
@@ -157,7 +160,7 @@ func (f *State) Run(ctx context.Context, confirmed string) (Outcome, error) {
 	if err != nil {
 		f.Consequences = nil // a part may have been done
 		failure := *problem.AsError(err)
-		failure.Facts = slices.Concat(failure.Facts, result.Files, result.Details)
+		failure.Facts = slices.Concat(failure.Facts, phrase.Each(result.Files), result.Details)
 		return Outcome{}, f.record(&failure)
 	}
 	return result, nil
@@ -178,13 +181,13 @@ func (f *State) checkConsequences(ctx context.Context, confirmed string) (err er
 	return nil
 }
 
-func (f *State) warnings(ctx context.Context) (list []string, err error) {
+func (f *State) warnings(ctx context.Context) (list []phrase.Text, err error) {
 	if f.Warn != nil {
 		list, err = f.Warn(ctx)
 	}
 	for _, one := range f.Fields {
 		if doubt := input.Doubt(one.Name, one.Value); doubt != "" && one.Edited {
-			list = append(list, doubt)
+			list = append(list, phrase.Of(doubt))
 		}
 	}
 	return list, err
@@ -211,10 +214,10 @@ func (f *State) record(err error) error {
 func (f *State) Token() string {
 	seen := slices.Clone(f.Warnings)
 	if f.Consequences != nil {
-		seen = append(seen, f.Consequences.Identity...)
+		seen = append(seen, phrase.Each(f.Consequences.Identity)...)
 	}
 	for _, one := range f.Fields {
-		seen = append(seen, one.Value)
+		seen = append(seen, phrase.Of(one.Value))
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", seen)))
 }

@@ -1,13 +1,17 @@
 package form
 
-import "net/url"
+import (
+	"net/url"
+
+	"btrmesh/internal/phrase"
+)
 
 // Question is a step that a form needs before it can succeed, such as confirming the identity of a server. The page shows it
 // instead of an error, and its button submits the same input again.
 type Question struct {
 	Title  string
-	Text   string   // introduces Code
-	Code   []string // lines to compare or to copy
+	Text   phrase.Text // introduces Code
+	Code   []string    // lines to compare or to copy
 	Advice []Advice
 	Button string
 	Danger bool

@@ -14,14 +14,15 @@ import (
 
 	"btrmesh/internal/hint"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/setting"
 )
 
 // Remedy is a hint in a form that a page can show.
 type Remedy struct {
-	Text    string // what the hint says apart from its command
-	Command string // empty if the hint has none
-	On      string // the appliance that the command is for; empty for this one
+	Text    phrase.Text // what the hint says apart from its command
+	Command string      // empty if the hint has none
+	On      string      // the appliance that the command is for; empty for this one
 
 	Label   string // of the link; empty if the web UI cannot do what Command does
 	Subject string // tells links with the same Label apart
@@ -31,9 +32,9 @@ type Remedy struct {
 // Of renders one hint.
 func Of(h hint.Hint) Remedy {
 	if h.IsText() {
-		return Remedy{Text: h.String()}
+		return Remedy{Text: phrase.Of(h.String())}
 	}
-	r := Remedy{Text: cmp.Or(strings.TrimSuffix(h.Lead, ","), h.Comment), On: h.Appliance, Command: h.CommandLine()}
+	r := Remedy{Text: cmp.Or(phrase.Text(strings.TrimSuffix(string(h.Lead), ",")), phrase.Of(h.Comment)), On: h.Appliance, Command: h.CommandLine()}
 	i := slices.IndexFunc(routes, func(to route) bool { return h.Is(to.pattern) })
 	if i < 0 || h.IsForOthers || !routes[i].serves(h) {
 		return r

@@ -111,5 +111,5 @@ func WarningsOf(o control.ShareOperation) string {
 	for _, c := range o.Shares {
 		warnings = append(warnings, c.Warnings...)
 	}
-	return strings.Join(warnings, "; ")
+	return strings.Join(warnings.Strings(), "; ")
 }

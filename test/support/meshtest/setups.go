@@ -178,7 +178,7 @@ func WithRecoveredHolder(t *testing.T, protect func(a, c *Member), test func(c, 
 		c.Replace("nas-a", d)
 		plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{})
 		d.Check(err)
-		if !strings.Contains(strings.Join(plan.Warnings, "\n"), "sudo btrmesh appliance trust nas-c") {
+		if !strings.Contains(strings.Join(plan.Warnings.Strings(), "\n"), "sudo btrmesh appliance trust nas-c") {
 			f.T.Errorf("the plan warns of %q", plan.Warnings)
 		}
 		d.Check(d.RecoverAll())

@@ -125,7 +125,7 @@ func (m *Member) WantHistory(task string, want ...string) {
 // WantState checks a task's state and that its reason contains why.
 func (m *Member) WantState(task string, want control.State, why string) {
 	m.T.Helper()
-	if got := m.Shown(task); got.State != want || !strings.Contains(got.Reason, why) {
+	if got := m.Shown(task); got.State != want || !strings.Contains(got.Reason.String(), why) {
 		m.T.Errorf("%s is %s: %q, want %s: %q", task, got.State, got.Reason, want, why)
 	}
 }
@@ -135,7 +135,7 @@ func (m *Member) WantFailure(task, code, words string) {
 	m.T.Helper()
 	got := m.Last(task)
 	if got.Result != control.ResultFailed || got.Error == nil || got.Error.Code != code ||
-		!strings.Contains(got.Error.Msg, words) {
+		!strings.Contains(got.Error.Msg.String(), words) {
 		m.T.Errorf("run %d of %s is %s: %+v, want failed with %s: %q", got.Number, task, got.Result, got.Error, code, words)
 	}
 }
@@ -179,7 +179,7 @@ func (m *Member) WantWarning(level, text string) {
 	m.T.Helper()
 	list := m.Overview().Warnings
 	for _, w := range list {
-		if w.Level == level && strings.HasPrefix(w.Text, text) {
+		if w.Level == level && strings.HasPrefix(w.Text.String(), text) {
 			return
 		}
 	}
@@ -193,8 +193,8 @@ func (m *Member) WantLate(task, level, cause string) {
 	late := fmt.Sprintf("; %s is late (lag %s, interval %s).",
 		task, quantity.Duration(quantity.Seconds(*shown.LagSeconds).Round(time.Second)), input.SecondsText(shown.EverySeconds))
 	list := m.Overview().Warnings
-	if len(list) != 1 || list[0].Level != level || !strings.HasPrefix(list[0].Text, cause) ||
-		!strings.HasSuffix(list[0].Text, late) {
+	if len(list) != 1 || list[0].Level != level || !strings.HasPrefix(list[0].Text.String(), cause) ||
+		!strings.HasSuffix(list[0].Text.String(), late) {
 		m.T.Errorf("warnings are %+v, want one, %s: %q%s", list, level, cause, late)
 	}
 }

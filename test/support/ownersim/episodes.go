@@ -86,15 +86,15 @@ var (
 	purge         = operation{"purge", mishap, (*sim).purge}
 	manageAlerts  = operation{"alert add and snooze", harmless, (*sim).manageAlerts}
 
-	restoreTask    = operation{"restore --as on the source", mishap, (*sim).restoreTask}
-	restoreReplica = operation{"restore --as on a target", mishap, (*sim).restoreReplica}
-	abandonRestore = operation{"abandon a restore", mishap, (*sim).abandonRestore}
-	promote        = operation{"failover --as", mishap, (*sim).promote}
+	restoreTask     = operation{"restore --as on the source", mishap, (*sim).restoreTask}
+	restoreReplica  = operation{"restore --as on a target", mishap, (*sim).restoreReplica}
+	abandonRestore  = operation{"abandon a restore", mishap, (*sim).abandonRestore}
+	promote         = operation{"failover --as", mishap, (*sim).promote}
 	followPromotion = operation{"repeat a failover", mishap, (*sim).repeatFailover}
-	verify         = operation{"verify", harmless, (*sim).verifyCopy}
-	repairReplica  = operation{"replica repair", harmless, replicaCommand("repair")}
-	deleteReplica  = operation{"replica delete", mishap, replicaCommand("delete")}
-	replaceSource  = operation{"replace a lost appliance", mishap, (*sim).replaceSource}
+	verify          = operation{"verify", harmless, (*sim).verifyCopy}
+	repairReplica   = operation{"replica repair", harmless, replicaCommand("repair")}
+	deleteReplica   = operation{"replica delete", mishap, replicaCommand("delete")}
+	replaceSource   = operation{"replace a lost appliance", mishap, (*sim).replaceSource}
 
 	pin            = operation{"snapshot pin", harmless, (*sim).pin}
 	unpin          = operation{"snapshot unpin", harmless, (*sim).unpinAll}

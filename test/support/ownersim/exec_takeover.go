@@ -190,7 +190,7 @@ func (s *sim) expectSplitReported(n *node) {
 			}
 			s.Tally.add("checked: share that is writable twice")
 			isAboutIt := func(w control.Condition) bool {
-				return strings.Contains(w.Text, original.Path)
+				return strings.Contains(w.Text.String(), original.Path)
 			}
 			if !slices.ContainsFunc(statuses[n].Warnings, isAboutIt) {
 				return fmt.Errorf("%s is writable on %s too, without a warning\n%s", original, standIn.on.Name(), describe(statuses[n]))

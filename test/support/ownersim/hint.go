@@ -30,7 +30,7 @@ func (s *sim) pasteWarning() bool {
 	s.note(n, "warning %s: %s", w.Code, w.Text)
 	c, done := s.paste(n, w.Hints[0].String())
 	continued := len(w.Hints) > 1 && strings.HasPrefix(w.Hints[1].String(), "then")
-	besideOriginal := c.verb == "restore" && c.as != "" && !strings.Contains(w.Text, c.as)
+	besideOriginal := c.verb == "restore" && c.as != "" && !strings.Contains(w.Text.String(), c.as)
 	if !done || c.readOnly() || c.verb == "verify" || continued || besideOriginal || !s.available() {
 		return true
 	}
