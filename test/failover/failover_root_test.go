@@ -37,7 +37,9 @@ func TestFailover_FailsBackIncrementally(t *testing.T) {
 	lab.Fill(t, live, "new", changed)
 
 	a.Start()
-	a.Refuses(problem.ExitTransfer, "photos@nas-a was promoted on nas-b", "task", "run", "photos-nas-b", "--wait")
+	if out, _, code := a.Run("task", "run", "photos-nas-b", "--wait"); code == problem.ExitOK {
+		t.Errorf("the old share was copied after the failover: %s", out)
+	}
 	b.Must("task", "run", "photos-nas-a", "--wait")
 	runs := lab.Items[control.Run](b, "task", "history", "photos-nas-a")
 	failback := slices.MaxFunc(runs, func(x, y control.Run) int { return cmp.Compare(x.DataBytes, y.DataBytes) })

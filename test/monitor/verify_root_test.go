@@ -32,11 +32,11 @@ func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
 		t.Errorf("verify --deep printed: %s", out)
 	}
 	btrfstest.Corrupt(t, b.Pool, []byte("on the disk of the target "))
-	b.Refuses(1, "there: cannot be read on the target", "verify", "photos@nas-a", "--deep")
-	b.Refuses(1, "in pool tank on nas-b", "verify", "photos@nas-a", "--deep")
-	a.Refuses(1, "there: cannot be read on the target", "verify", "photos")
+	b.FindsDamage("there: cannot be read on the target", "photos@nas-a", "--deep")
+	b.FindsDamage("in pool tank on nas-b", "photos@nas-a", "--deep")
+	a.FindsDamage("there: cannot be read on the target", "photos")
 	btrfstest.Corrupt(t, a.Pool, []byte("on the disk of the source "))
-	b.Refuses(1, "here: cannot be read on the source", "verify", "photos@nas-a", "--deep")
+	b.FindsDamage("here: cannot be read on the source", "photos@nas-a", "--deep")
 	if out, _, code := b.Run("status", "--check"); code != 11 ||
 		!strings.Contains(out, "photos@nas-a on nas-b:tank is damaged") {
 		t.Errorf("status: exit %d: %s", code, out)

@@ -102,7 +102,7 @@ func TestDelta_IsNotUsedForDamagedReplica(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	d := replicatedDocument(t, a, share)
 	btrfstest.Corrupt(t, b.Pool, d.Data[:64])
-	b.Refuses(1, "cannot be read on the target", "verify", "photos@nas-a", "--deep")
+	b.FindsDamage("cannot be read on the target", "photos@nas-a", "--deep")
 	d.Save()
 	wantDelta(t, a, b, false)
 }

@@ -196,19 +196,19 @@ func TestFileRestore_DamageAndFullDisk(t *testing.T) {
 	lab.MustRun(t, "bash", "-ec", `cd "$0"; echo live >1; btrfs quota enable .; btrfs qgroup limit 2M .; sync -f .`, small)
 	for _, name := range []string{"photos/dir/1", "photos/dir"} {
 		f.B.Refuses(problem.ExitTransfer, "not enough space",
-			"restore", name, "--from-disk", f.B.Pool.Path(), "--to", small+"/", "--overwrite")
+			"restore", name, "--from-disk", f.B.Pool.Path(), "--to", small+"/", "--overwrite", "--force")
 		lab.MustRun(t, "bash", "-ec", `cd "$0"; ls -A; test "$(ls -A)" = 1; test "$(cat 1)" = live`, small)
 	}
 
 	btrfstest.Corrupt(t, f.A.Pool, []byte("damage in file 1"))
 	btrfstest.Corrupt(t, f.B.Pool, []byte("damage in file 2"))
-	if got := restoreFile(f.A, "photos/dir", "--overwrite"); len(got.Locations) != 2 || len(got.Warnings) != 2 {
+	if got := restoreFile(f.A, "photos/dir", "--overwrite", "--force"); len(got.Locations) != 2 || len(got.Warnings) != 2 {
 		t.Errorf("restored from %v with warnings %q, want both copies", got.Locations, got.Warnings)
 	}
 	f.Shell(`cd dir; sha256sum -c ../sums; test 1 -ef 3; echo live >2`)
 
 	btrfstest.Corrupt(t, f.A.Pool, []byte("damage in file 2"))
-	f.A.Refuses(problem.ExitFailure, "no copy of photos/dir", "restore", "photos/dir", "--overwrite")
+	f.A.Refuses(problem.ExitFailure, "no copy of photos/dir", "restore", "photos/dir", "--overwrite", "--force")
 	f.WantText("dir/2", "live\n")
 	f.Shell(`test "$(ls -A dir | xargs)" = "1 2 3"`)
 	if err := downloadFile(f.A, "photos/dir", "", discardBody); !errors.Is(err, io.ErrUnexpectedEOF) {

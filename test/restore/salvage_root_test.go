@@ -82,7 +82,7 @@ func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 	lab.MustRun(t, "mount", "-o", "remount,nodatasum", b.Pool.Path())
 	f.Commit(filesWithOneBad + `; yes "damage in this file" | head -c 20000 >>dir/10bad`)
 	btrfstest.CorruptAt(t, b.Pool, filepath.Join(b.Newest("nas-a", "photos"), "dir/10bad"), 1<<20)
-	b.Refuses(problem.ExitFailure, "dir/10bad", "verify", "photos@nas-a", "--deep")
+	b.FindsDamage("dir/10bad", "photos@nas-a", "--deep")
 	loseShare(a, "photos/cache", "photos")
 
 	for at, commands := range map[*lab.Appliance]map[string][]string{

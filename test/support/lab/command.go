@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/test/support/ptytest"
 )
 
@@ -54,6 +55,16 @@ func (a *Appliance) Refuses(code int, text string, args ...string) {
 	}
 	if out != "" {
 		a.T.Errorf("%s: btrmesh %s: failed, but wrote to stdout: %s", a.Name, strings.Join(args, " "), out)
+	}
+}
+
+// FindsDamage checks that verify fails, marks a copy on stdout and prints text to stderr.
+func (a *Appliance) FindsDamage(text string, args ...string) {
+	a.T.Helper()
+	out, diag, code := a.Run(append([]string{"verify"}, args...)...)
+	if code != problem.ExitFailure || !strings.Contains(out, "✗") || !strings.Contains(diag, text) {
+		a.T.Errorf("%s: btrmesh verify %s: exit %d, want a damaged copy with %q; got\n%s%s",
+			a.Name, strings.Join(args, " "), code, text, out, diag)
 	}
 }
 
