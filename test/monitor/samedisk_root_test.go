@@ -40,7 +40,9 @@ func mountPartitions(t *testing.T, types ...string) (dirs []string) {
 
 func wantUncountedSync(a *lab.Appliance) {
 	a.T.Helper()
-	a.Refuses(problem.ExitTransfer, "on the same disk", "sync")
+	if _, stderr, exit := a.Run("sync"); exit != problem.ExitTransfer || !strings.Contains(stderr, "on the same disk") {
+		a.T.Errorf("sync exits with %d: %s", exit, stderr)
+	}
 }
 
 //test:full
