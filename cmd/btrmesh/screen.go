@@ -75,7 +75,7 @@ func (s screen) paint(tone, text string) string {
 
 // textCell returns a cell with the same text on a terminal and in TSV.
 func textCell[Text ~string](text Text) cell {
-	is := cmp.Or(string(text), say.Unknown)
+	is := cmp.Or(fmt.Sprint(text), say.Unknown) // renders a phrase.Text
 	return cell{text: is, raw: is}
 }
 

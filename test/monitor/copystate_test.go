@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -15,7 +16,6 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
-	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/vault/recoverykey"
 )
@@ -27,6 +27,8 @@ const (
 	onNAS   placeKind = "nas"   // the pool of nas-b
 	onDisk  placeKind = "disk"  // a btrfs disk of nas-b that may be away
 	inVault placeKind = "vault" // on a disk of nas-a that may be away
+
+	inOwnVault placeKind = "own vault" // which the case adds itself
 )
 
 // oneCopy is the only copy of photos.
@@ -34,19 +36,20 @@ type oneCopy struct {
 	a, b, holder *meshtest.Member
 	kind         placeKind
 	pool, task   string
-	page         string // of the place
+	page         string            // of the place
+	policy       control.SetPolicy // without its place
 	volume       *meshtest.Volume
 	vault        *meshtest.PlainDisk
 	running      []*meshtest.Member
 }
 
-func withOneCopy(t *testing.T, kind placeKind, test func(c *oneCopy)) {
+func withPlace(t *testing.T, kind placeKind, test func(c *oneCopy)) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		c := &oneCopy{a: a, b: b, holder: b, kind: kind, pool: "tank", page: "/places/nas-b", volume: b.Volume, running: f.Nodes}
 		meshtest.PairNodes(a, b)
 		meshtest.SmallShare(a)
-		policy := control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(120))}}
+		c.policy.Set = task.Patch{EverySeconds: new(int64(120))}
 		switch kind {
 		case onNAS:
 		case onDisk:
@@ -57,21 +60,28 @@ func withOneCopy(t *testing.T, kind placeKind, test func(c *oneCopy)) {
 			b.Check(err)
 		case inVault:
 			c.vault = a.NewPlainDisk()
-			c.holder = a
-			c.pool = "vault/usb"
-			c.page = "/vaults/usb"
-			_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: c.vault.Path + "/vault", Key: recoverykey.New().Text()})
-			a.Check(err)
+			c.addVault(c.vault.Path, recoverykey.New().Text())
+		case inOwnVault:
 		}
 		if kind != onNAS {
-			policy.Set.AwaySeconds = new(int64(3600))
+			c.policy.Set.AwaySeconds = new(int64(3600))
 		}
-		policy.To = []string{c.holder.Name + ":" + c.pool}
-		a.MustProtect(policy)
-		a.WantSynced()
-		c.task = a.Overview().Send[0].Name
 		test(c)
 	})
+}
+
+// addVault makes a vault the place. Without a key, it is unconfirmed.
+func (c *oneCopy) addVault(disk, key string) {
+	c.holder = c.a
+	c.pool = "vault/usb"
+	c.page = "/vaults/usb"
+	_, err := c.a.AddVault(c.a.Ctx(), control.AddVault{Name: "usb", Location: disk + "/vault", Key: key})
+	c.a.Check(err)
+}
+
+func (c *oneCopy) protect() {
+	c.policy.To = []string{c.holder.Name + ":" + c.pool}
+	c.a.MustProtect(c.policy)
 }
 
 func (c *oneCopy) unplug() {
@@ -79,6 +89,25 @@ func (c *oneCopy) unplug() {
 		c.vault.Unplug()
 	} else {
 		c.volume.Unmount(fs.ErrNotExist)
+	}
+}
+
+func (c *oneCopy) pause() {
+	_, err := c.a.EditPolicy(c.a.Ctx(), control.SetPolicy{Name: c.a.Shown(c.task).Policy, Enabled: new(false)})
+	c.a.Check(err)
+}
+
+// damageVault deletes the data of the vault, and lets a check find that.
+func (c *oneCopy) damageVault() {
+	packs, err := filepath.Glob(c.vault.Path + "/vault/data/*/*")
+	c.a.Check(err)
+	for _, pack := range packs {
+		c.a.Check(os.Remove(pack))
+	}
+	var end control.Operation
+	c.a.Check(c.a.CheckVault(c.a.Ctx(), control.CheckVault{Vault: "usb"}, meshtest.LastOf(&end)))
+	if end.Error == nil {
+		c.a.T.Fatal("the check found no damage")
 	}
 }
 
@@ -97,111 +126,38 @@ func (c *oneCopy) fill() {
 	c.failSync()
 }
 
-var (
-	everyKind = []placeKind{onNAS, onDisk, inVault}
-	inPools   = []placeKind{onNAS, onDisk}
-)
-
-var copyStateCases = map[string]struct {
-	kinds  []placeKind
-	change func(*oneCopy)
-	want   control.CopyState
-	reason control.CopyReason
-	word   string // on the pages
-	hint   string // in the status of nas-b
-}{
-	"current": {kinds: everyKind, change: func(*oneCopy) {}, want: control.CopyCurrent, word: "Up to date"},
-	"paused": {
-		kinds: everyKind, want: control.CopyPaused, reason: control.ReasonDisabled, word: "Paused", hint: "btrmesh policy enable ",
-		change: func(c *oneCopy) {
-			_, err := c.a.EditPolicy(c.a.Ctx(), control.SetPolicy{Name: c.a.Shown(c.task).Policy, Enabled: new(false)})
-			c.a.Check(err)
-		},
-	},
-	"away": {
-		kinds: []placeKind{onDisk, inVault}, change: (*oneCopy).unplug, want: control.CopyAway, reason: control.ReasonUnplugged, word: "Away",
-	},
-	"late": {
-		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOff, word: "Late",
-		hint:   "on nas-a: sudo btrmesh service on",
-		change: func(c *oneCopy) { c.a.SwitchService(false); time.Sleep(4 * time.Minute) },
-	},
-	"overdue": {
-		kinds: []placeKind{onDisk, inVault}, want: control.CopyLate, reason: control.ReasonOverdue, word: "Late",
-		change: func(c *oneCopy) { c.unplug(); time.Sleep(time.Minute); c.a.Cluster.Advance(2 * time.Hour) },
-	},
-	"dead source": {
-		kinds: []placeKind{onNAS}, want: control.CopyLate, reason: control.ReasonSourceOffline, word: "Late",
-		hint:   "btrmesh failover --all --from nas-a",
-		change: func(c *oneCopy) { c.halt(c.a); time.Sleep(4 * time.Minute) },
-	},
-	"full": {
-		kinds: inPools, change: (*oneCopy).fill, want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused",
-		hint: "btrmesh space",
-	},
-	"full and unplugged": {
-		kinds: []placeKind{onDisk}, change: func(c *oneCopy) { c.fill(); c.unplug() },
-		want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused",
-	},
-	"over quota": {
-		kinds: []placeKind{onNAS}, want: control.CopyRefused, reason: control.ReasonQuota, word: "Refused",
-		hint: "pool allow tank nas-a --quota ",
-		change: func(c *oneCopy) {
-			meshtest.Allow(c.b.T, c.b, control.AllowPool{QuotaBytes: 100 << 10})
-			c.failSync()
-		},
-	},
-	"denied": {
-		kinds: []placeKind{onNAS}, want: control.CopyRefused, reason: control.ReasonNotGranted, word: "Refused", hint: "pool allow tank nas-a",
-		change: func(c *oneCopy) { meshtest.Deny(c.b.T, c.b); c.a.WantSyncFailure("photos") },
-	},
-	"failed": {
-		kinds: everyKind, want: control.CopyFailed, reason: control.ReasonRunFailed, word: "Failed",
-		change: func(c *oneCopy) {
-			c.a.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpSnapshot, Err: syscall.EIO, Every: true})
-			c.failSync()
-		},
-	},
-	"damaged": {
-		kinds: []placeKind{onNAS}, want: control.CopyDamaged, reason: control.ReasonCorrupt, word: "Damaged",
-		change: func(c *oneCopy) { c.b.DamageReplica("one") },
-	},
-	"asleep": {
-		kinds: []placeKind{onDisk}, want: control.CopyAway, reason: control.ReasonAsleep, word: "Away",
-		change: func(c *oneCopy) { c.halt(c.b) },
-	},
-	"silent holder": {
-		kinds: []placeKind{onNAS}, want: control.CopyUnknown, reason: control.ReasonHolderOffline, word: "Unknown",
-		change: func(c *oneCopy) { c.halt(c.b) },
-	},
-	"removed source": {
-		kinds: inPools, want: control.CopyOrphaned, reason: control.ReasonSourceRemoved, word: "Orphaned", hint: "btrmesh recover",
-		change: func(c *oneCopy) { c.halt(c.a); c.b.RemoveFromMesh(c.a) },
-	},
-}
-
 func TestCopyState_EveryOutputAgrees(t *testing.T) {
 	for name, want := range copyStateCases {
 		for _, kind := range want.kinds {
-			t.Run(name+"/"+string(kind), func(t *testing.T) {
-				withOneCopy(t, kind, func(c *oneCopy) {
-					want.change(c)
-					time.Sleep(70 * time.Second) // for the probes and the reports
-					for _, m := range c.running {
-						st := m.Overview()
-						for output, got := range c.statesIn(m, st) {
-							if got.State != want.want || got.Reason != want.reason {
-								m.T.Errorf("on %s, %s has %+v", m.Name, output, got)
-							}
-						}
-						c.wantWords(m, st, want.want, want.word)
-						wantSignals(m, st, want.want)
-						if text := fmt.Sprint(st.Warnings, st.Verdict.Paused); m == c.b && !strings.Contains(text, want.hint) {
-							m.T.Errorf("nas-b lacks the hint %q: %s", want.hint, text)
-						}
-					}
-				})
-			})
+			t.Run(name+"/"+string(kind), func(t *testing.T) { withPlace(t, kind, want.check) })
+		}
+	}
+}
+
+// check makes the copy, puts it into its state, and compares all outputs of the running appliances.
+func (want copyStateCase) check(c *oneCopy) {
+	if want.start != nil {
+		want.start(c)
+	} else {
+		c.protect()
+		c.a.WantSynced()
+	}
+	c.task = c.a.Overview().Send[0].Name
+	if want.change != nil {
+		want.change(c)
+	}
+	time.Sleep(70 * time.Second) // for the probes and the reports
+	for _, m := range c.running {
+		st := m.Overview()
+		for output, got := range c.statesIn(m, st) {
+			if got.State != want.want || got.Reason != want.reason {
+				m.T.Errorf("on %s, %s has %+v", m.Name, output, got)
+			}
+		}
+		c.wantWords(m, st, want.want, want.word)
+		wantSignals(m, st, want.want)
+		if text := fmt.Sprint(st.Warnings, st.Verdict.Paused); m == c.b && !strings.Contains(text, want.hint) {
+			m.T.Errorf("nas-b lacks the hint %q: %s", want.hint, text)
 		}
 	}
 }
