@@ -142,7 +142,7 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 func (a *API) share(p *pools.Pool, s btrfs.Share, snapshots int64, its []control.Task) control.Share {
 	shown := control.Share{
 		Appliance: a.Name(), Self: true, Name: s.Name, Pool: p.Name, Path: s.Path, Nested: s.Nested,
-		WorstLagSeconds: worstLag(its), Snapshots: snapshots, System: s.System,
+		WorstLagSeconds: worstLag(its), Snapshots: snapshots, System: s.System, LeftOut: a.svc.Inventory.IsExcluded(s.UUID),
 	}
 	if s.Referenced >= 0 {
 		shown.ReferencedBytes = &s.Referenced

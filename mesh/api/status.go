@@ -234,8 +234,12 @@ func (a *API) verdict(checked warning.Result, st control.Status, shares []contro
 	}
 	for _, s := range shares {
 		copies := func(t control.Task) bool { return t.Enabled && !t.LocalOnly && t.Pool == s.Pool && t.Share == s.Name }
-		if !s.System && !slices.ContainsFunc(st.Send, copies) {
-			v.WithoutTask = append(v.WithoutTask, s.Pool+":"+s.Name)
+		if s.System || slices.ContainsFunc(st.Send, copies) {
+			continue
+		}
+		v.WithoutTask = append(v.WithoutTask, s.Pool+":"+s.Name)
+		if s.LeftOut {
+			v.LeftOut = append(v.LeftOut, s.Pool+":"+s.Name)
 		}
 	}
 	if len(v.WithoutTask) > 0 {

@@ -14,13 +14,12 @@ import (
 
 // Limits of the overview's table.
 const (
-	maxOverviewRows  = 12 // above this, safe shares are summed up
-	maxProblemRows   = 10
-	maxPlaceColumns  = 5
-	maxGroupRows     = 10
-	reachSpan        = 365 * day // the width of the "Restore back to" bar
-	minReachPercent  = 2
-	unprotectedGroup = "Not protected"
+	maxOverviewRows = 12 // above this, safe shares are summed up
+	maxProblemRows  = 10
+	maxPlaceColumns = 5
+	maxGroupRows    = 10
+	reachSpan       = 365 * day // the width of the "Restore back to" bar
+	minReachPercent = 2
 )
 
 // shareTable is the table of shares by place.
@@ -42,6 +41,7 @@ type overviewRow struct {
 	Problem    string // empty if it is safe
 	Tone       tone
 	ProtectURL string // only if it is not protected
+	IsLeftOut  bool
 	Cells      []copyCell
 	Oldest     time.Time // zero if not known
 	ReachFrom  int       // where Oldest lies in the last year, in percent
@@ -74,7 +74,8 @@ type shareGroup struct {
 // overviewShare is a share with its tasks. Its State is empty if it is not protected.
 type overviewShare struct {
 	control.Protection
-	tasks []control.Task
+	tasks     []control.Task
+	isLeftOut bool
 }
 
 func (s overviewShare) describe() sharecount.Subvolume { return sharecount.OfProtection(s.Protection) }
@@ -148,7 +149,8 @@ func overviewShares(st control.Status) (list []overviewShare) {
 		if p.Appliance == st.Node.Appliance { // the share around it may have no task
 			p.PartOf = cmp.Or(p.PartOf, st.Verdict.PartOf[p.Pool+":"+p.Share])
 		}
-		list = append(list, overviewShare{p, tasks[shareID{p.Appliance, p.Pool, p.Share}]})
+		isLeftOut := p.Appliance == st.Node.Appliance && slices.Contains(st.Verdict.LeftOut, p.Pool+":"+p.Share)
+		list = append(list, overviewShare{p, tasks[shareID{p.Appliance, p.Pool, p.Share}], isLeftOut})
 	}
 	order := func(s overviewShare) string {
 		source := s.Appliance
@@ -196,8 +198,11 @@ func groupShares(shares [][]overviewShare, self string) []shareGroup {
 		switch {
 		case s.Appliance != self:
 			g.Name = "From " + s.Appliance
+		case s.State == "" && s.isLeftOut:
+			g.Name = "Left out"
+			g.Tone = idle
 		case s.State == "":
-			g.Name = unprotectedGroup
+			g.Name = "Not protected"
 			g.Tone = idle
 		case s.State == control.SharePaused:
 			g.Name = "Paused"
@@ -238,6 +243,7 @@ func (l locale) overviewRowOf(s overviewShare, self string) overviewRow {
 	}
 	if s.State == "" {
 		row.ProtectURL = link("/", "do", "protect", "share", s.Pool+":"+s.Share)
+		row.IsLeftOut = s.isLeftOut
 	}
 	if s.Level != "" {
 		row.Problem, row.Tone = problemOf(s.Protection)

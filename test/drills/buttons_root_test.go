@@ -12,11 +12,12 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"btrmesh/test/support/meshtest"
 )
 
 // This file presses the buttons of the warnings in the web UI.
@@ -24,9 +25,6 @@ import (
 const webPort = "8485"
 
 var inChromium = flag.Bool("drills.chromium", false, "open the pages in Chromium, instead of requesting them")
-
-// terminalWords matches a flag, an error of Go's libraries, or the name of a vault as a pool.
-var terminalWords = regexp.MustCompile(`\s--[a-z]+|context (deadline|canceled)|dial (tcp|udp)|:vault/`)
 
 // auditButtons follows each button of the overview, unless it has passed for the same causes.
 func (d *drill) auditButtons(on *appliance) error {
@@ -87,8 +85,8 @@ func (d *drill) open(on *appliance, path string) (*html.Node, error) {
 		if n.Type != html.ElementNode || n.Data != "main" {
 			continue
 		}
-		if words := terminalWords.FindString(textOf(n)); words != "" {
-			return nil, fmt.Errorf("%s of %s has the words %q: %s", path, on.name, words, textOf(n))
+		if words := meshtest.TerminalWords(n); words != "" {
+			return nil, fmt.Errorf("%s of %s has words for a terminal: %s", path, on.name, words)
 		}
 		return n, nil
 	}
@@ -183,11 +181,10 @@ func attribute(n *html.Node, name string) string {
 	return ""
 }
 
-// textOf omits the commands that a page offers for a terminal.
 func textOf(page *html.Node) string {
 	var words []string
 	for n := range page.Descendants() {
-		if n.Type == html.TextNode && n.Parent.Data != "code" {
+		if n.Type == html.TextNode {
 			words = append(words, strings.Fields(n.Data)...)
 		}
 	}

@@ -105,7 +105,10 @@ func (c *oneCopy) damageVault() {
 		c.a.Check(os.Remove(pack))
 	}
 	var end control.Operation
-	c.a.Check(c.a.CheckVault(c.a.Ctx(), control.CheckVault{Vault: "usb"}, meshtest.LastOf(&end)))
+	c.a.Check(c.a.CheckVault(c.a.Ctx(), control.CheckVault{Vault: "usb"}, func(o control.Operation) error {
+		end = o
+		return nil
+	}))
 	if end.Error == nil {
 		c.a.T.Fatal("the check found no damage")
 	}

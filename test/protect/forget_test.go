@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -56,6 +57,10 @@ func TestForgetShare_TakesOneCommandOnEachAppliance(t *testing.T) {
 		}
 		a.WantQuiet()
 		b.WantQuiet()
+		if lines := (say.Style{}).Verdict(a.Overview().Verdict, time.Now()); !slices.Equal(lines[1:], []string{"left out on purpose: tank:photos"}) {
+			t.Errorf("status says %q", lines)
+		}
+		a.Browse().WantText("/", "Left out")
 		if forget(a, "photos", false).ChangesAnything() {
 			t.Error("a repetition has changed something")
 		}

@@ -133,6 +133,7 @@ type Share struct {
 	WorstLagSeconds *float64      `json:"worst_lag_seconds,omitempty"`
 	Nested          []string      `json:"-"`              // subvolumes inside, relative to Name
 	System          bool          `json:"-"`              // it belongs to the operating system
+	LeftOut         bool          `json:"-"`              // the policies omit it on purpose
 	Self            bool          `json:"self,omitempty"` // it is on this appliance
 	AsOf            time.Time     `json:"as_of,omitzero"` // time of cached data; zero if current
 }

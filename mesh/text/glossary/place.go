@@ -1,5 +1,4 @@
-// Package glossary names places and counts shares as their owner does. Pages, commands and alerts use it. JSON and tab-separated
-// lists keep the addresses of places, and count each nested subvolume.
+// Package glossary names the terms of sentences for pages and alerts, whose readers have no command line.
 package glossary
 
 import (

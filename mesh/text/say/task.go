@@ -151,8 +151,21 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 	isPaused := func(address string) bool {
 		return slices.ContainsFunc(v.Paused, func(p control.Protection) bool { return p.Pool+":"+p.Share == address })
 	}
-	if names := slices.DeleteFunc(sharecount.WithoutTask(v), isPaused); len(names) > 0 {
-		lines = append(lines, "not replicated: "+firstNames(names))
+	var unprotected, leftOut []string
+	for _, address := range sharecount.WithoutTask(v) {
+		switch {
+		case isPaused(address):
+		case slices.Contains(v.LeftOut, address):
+			leftOut = append(leftOut, address)
+		default:
+			unprotected = append(unprotected, address)
+		}
+	}
+	if len(unprotected) > 0 {
+		lines = append(lines, "not replicated: "+firstNames(unprotected))
+	}
+	if len(leftOut) > 0 {
+		lines = append(lines, "left out on purpose: "+firstNames(leftOut))
 	}
 	if !v.RestoreTestedAt.IsZero() {
 		lines = append(lines, "last restore test "+quantity.Ago(now.Sub(v.RestoreTestedAt)))

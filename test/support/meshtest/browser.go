@@ -50,6 +50,9 @@ func (b *Browser) send(r *http.Request) *httptest.ResponseRecorder {
 	}
 	answer := httptest.NewRecorder()
 	b.Daemon.Web.ServeHTTP(answer, r)
+	if strings.HasPrefix(answer.Header().Get("Content-Type"), "text/html") {
+		b.wantNoTerminalWords(r.URL.Path, answer.Body.String())
+	}
 	return answer
 }
 

@@ -171,6 +171,7 @@ func (m *Member) Overview() control.Status {
 	if err != nil {
 		m.T.Fatal(err)
 	}
+	m.wantDeclared(st.Warnings)
 	return st
 }
 
