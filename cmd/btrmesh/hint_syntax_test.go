@@ -40,7 +40,7 @@ func checkSyntax(ctx context.Context, line []string) error {
 // samples has a valid value for each flag that is read before its command runs.
 var samples = map[string]string{
 	"--every": "1h", "--reverse-every": "1h", "--verify-every": "30d", "--away": "7d", "--for": "90d", "--min-keep": "30d",
-	"--quota": "1T", "--copies": "2", "--keep-target": "daily=7", "--guard": "50",
+	"--quota": "1T", "--copies": "2", "--keep-target": "daily=7", "--guard": "50", "--window": "22:00-06:00", "--schedule": "daily 03:00",
 }
 
 func TestHints_ParseWithTheRealCommands(t *testing.T) {

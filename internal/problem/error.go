@@ -32,7 +32,7 @@ type Error struct {
 	added hint.List // the hints that the declaration of Code does not have
 }
 
-// Fail returns the error for code. args alternates names and values. A value may be a string, a []string, a
+// Fail returns the error for code. args alternates names and values. A value may be a string, a list of lines, a
 // time.Time (shown as a date), a time.Duration or anything that fmt can print. Empty values are omitted.
 func Fail(code string, args ...any) *Error {
 	named := map[string]phrase.Text{}
@@ -50,6 +50,8 @@ func argument(v any) phrase.Text {
 		return ""
 	case []string:
 		return phrase.Of(strings.Join(v, "\n"))
+	case []phrase.Text:
+		return phrase.Join(v, "\n")
 	case time.Time:
 		if v.IsZero() {
 			return ""

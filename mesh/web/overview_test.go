@@ -78,8 +78,8 @@ func TestOverview_RemediesLeadToTheirAppliance(t *testing.T) {
 		hint.Acknowledge.With("--from", "nas-a").On("nas-c"),
 	}}}
 	wantInOrder(t, renderOverview(t, st), "1,500 files in docs were", "1,500", "pinned on nas-b", `href="/?do=rollback&amp;state=alarm"`,
-		"/files/changes?from=S", `href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`,
-		"The web UI of nas-c cannot be opened from here", "sudo btrmesh acknowledge")
+		"/files/changes?from=S", "This was me…", "The web UI of nas-c cannot be opened from here", "sudo btrmesh acknowledge",
+		`href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`)
 }
 
 func TestMassChange_CountsTheLatestChangeOfAShare(t *testing.T) {

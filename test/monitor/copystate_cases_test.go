@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/state/task"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
 )
@@ -26,6 +27,8 @@ type copyStateCase struct {
 	reason control.CopyReason
 	word   string // on the pages
 	hint   string // in the status of nas-b
+
+	endangersShare bool // although the state is no problem
 }
 
 var copyStateCases = map[string]copyStateCase{
@@ -95,7 +98,7 @@ var copyStateCases = map[string]copyStateCase{
 		change: func(c *oneCopy) { c.halt(c.a); c.b.RemoveFromMesh(c.a) },
 	},
 	"first copy": {
-		kinds: everyKind, want: control.CopyCopying, reason: control.ReasonFirstCopy, word: "Copying",
+		kinds: everyKind, want: control.CopyCopying, reason: control.ReasonFirstCopy, word: "Copying", endangersShare: true,
 		start: func(c *oneCopy) {
 			c.a.Write("photos", map[string]string{"big": meshtest.Blob(1, 32<<20)})
 			c.policy.Set.LimitBytesPerSecond = new(int64(100_000))
@@ -104,13 +107,13 @@ var copyStateCases = map[string]copyStateCase{
 	},
 	"promoted": {
 		kinds: inPools, want: control.CopyPromoted, word: "Failed over",
-		change: func(c *oneCopy) { c.pause(); c.b.Promote("photos@nas-a") },
+		change: func(c *oneCopy) { c.b.Promote("photos@nas-a") }, endangersShare: true,
 	},
 	"without a part": {
 		kinds: everyKind, want: control.CopyIncomplete, reason: control.ReasonMissingParts, word: "Incomplete",
 		start: func(c *oneCopy) {
 			c.a.NewShare("photos/raw", map[string]string{"negative": "1"})
-			c.a.AddWith(control.AddTask{Share: "photos", To: c.holder.Name, Pool: c.pool, TaskSettings: control.TaskSettings{EverySeconds: 120}})
+			c.a.AddWith(control.AddTask{Share: "photos", To: c.holder.Name, Pool: c.pool, TaskSettings: c.policy.Set.Apply(task.Settings{})})
 		},
 	},
 	"all ignored": {

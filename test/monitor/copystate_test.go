@@ -158,7 +158,7 @@ func (want copyStateCase) check(c *oneCopy) {
 			}
 		}
 		c.wantWords(m, st, want.want, want.word)
-		wantSignals(m, st, want.want)
+		wantSignals(m, st, want.want.IsProblem() || want.endangersShare)
 		if text := fmt.Sprint(st.Warnings, st.Verdict.Paused); m == c.b && !strings.Contains(text, want.hint) {
 			m.T.Errorf("nas-b lacks the hint %q: %s", want.hint, text)
 		}
@@ -171,7 +171,9 @@ var copyMetric = regexp.MustCompile(`btrmesh_copy_problem\{.*reason="(\w*)".*sta
 func (c *oneCopy) statesIn(m *meshtest.Member, st control.Status) map[string]control.CopyHealth {
 	states := map[string]control.CopyHealth{"status": {}, "metrics": {}}
 	for _, p := range st.Shown() {
-		states["status"] = p.Copies[0].Health
+		if copies := p.AllCopies(); p.Appliance == c.a.Name && p.Share == "photos" {
+			states["status"] = copies[0].Health
+		}
 	}
 	metrics, err := m.Daemon.Metrics.Text(m.Ctx())
 	m.Check(err)
@@ -196,25 +198,31 @@ func (c *oneCopy) statesIn(m *meshtest.Member, st control.Status) map[string]con
 
 // wantWords checks the terminal's lines and the pages.
 func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control.CopyState, word string) {
-	lines := []string{say.Places(st)[0].Text}
+	var lines []string
+	if places := say.Places(st); len(places) == 1 {
+		lines = append(lines, places[0].Text)
+	} else {
+		m.T.Errorf("%s lists the places %v", m.Name, places)
+	}
 	pages := []string{"/", "/shares"}
 	for _, r := range st.Receive {
 		lines = append(lines, say.Replica(r))
 		pages = append(pages, "/receive", "/receive/"+r.Address)
 	}
 	for _, v := range st.Vaults {
-		if state != control.CopyLate { // it is unavailable
+		if state != control.CopyLate && state != control.CopyUncounted { // it says why: it is unavailable, or unconfirmed
 			lines = append(lines, say.VaultState(v))
 		}
 	}
 	if m == c.a {
 		pages = append(pages, "/send", "/pools", "/tasks/"+c.task, "/shares/tank:photos")
 	}
-	isPlace := state != control.CopyPaused || c.kind != onDisk // only a task that runs makes another member's disk a place
+	isUpdated := state != control.CopyPaused && state != control.CopyPromoted
+	isPlace := isUpdated || c.kind != onDisk // only a task that runs makes another member's disk a place
 	if m == c.a && isPlace {
 		pages = append(pages, c.page)
 	}
-	if m == c.a && state != control.CopyPaused { // the task is disabled
+	if m == c.a && state != control.CopyPaused && state != control.CopyCopying { // the task is disabled, or shows its progress
 		lines = append(lines, say.Style{}.Task(st.Send[0]))
 	}
 	if state == control.CopyRefused {
@@ -253,7 +261,7 @@ func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control
 }
 
 // wantSignals checks that a monitor hears of a problem exactly if there is one.
-func wantSignals(m *meshtest.Member, st control.Status, state control.CopyState) {
+func wantSignals(m *meshtest.Member, st control.Status, isProblem bool) {
 	report, _ := say.Style{}.Report(st, m.Cluster.Now())
 	doctor, err := m.Doctor(m.Ctx(), control.DoctorRequest{Only: "grants,late,replicas,protection"})
 	m.Check(err)
@@ -263,7 +271,7 @@ func wantSignals(m *meshtest.Member, st control.Status, state control.CopyState)
 		"the report":     strings.Contains(report, "open problem"),
 		"doctor":         slices.ContainsFunc(doctor, func(c control.Check) bool { return c.Result != control.CheckOK }),
 	} {
-		if isAlarmed != state.IsProblem() {
+		if isAlarmed != isProblem {
 			m.T.Errorf("on %s, %s shows a problem: %t; the warnings are %+v", m.Name, signal, isAlarmed, st.Warnings)
 		}
 	}

@@ -75,8 +75,9 @@ func TestWindow_InvalidValueBlocksRuns(t *testing.T) {
 		a.Write("photos", map[string]string{"two": "changed"})
 		time.Sleep(2 * time.Minute)
 		a.WantHistory(task, "1 full ok")
-		if got := a.Shown(task).Reason; got.String() != `its window "weekends" cannot be read; set it with sudo btrmesh task edit photos-nas-b --window` {
-			f.T.Errorf("reason is %s", got)
+		want := `its window "weekends" cannot be read [sudo btrmesh task edit photos-nas-b --window WINDOW]`
+		if shown := a.Shown(task); fmt.Sprint(shown.Reason, " ", shown.Hints.Strings()) != want {
+			f.T.Errorf("the reason is %s, with the hints %q", shown.Reason, shown.Hints)
 		}
 		a.Edit(control.EditTask{Task: task, Set: json.RawMessage(`{"window": ""}`)})
 		time.Sleep(3 * time.Second)
@@ -114,8 +115,8 @@ func TestWindow_RemovalStartsRun(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		a.WantState(task, control.StatePaused, "until 12:00")
 		change := a.Edit(control.EditTask{Task: task, Set: json.RawMessage(`{"window": ""}`)})
-		if got := fmt.Sprint(change.Changes); got != "[{window 12:00-13:00 → any time}]" {
-			f.T.Errorf("changes are %s", got)
+		if got := change.Changes; !slices.Equal(got, []control.Fact{{Name: "window", Text: "12:00-13:00 → any time"}}) {
+			f.T.Errorf("changes are %v", got)
 		}
 		time.Sleep(3 * time.Second)
 		b.WantReplicaOf(a, "photos")
@@ -267,9 +268,14 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 			Task: task,
 			Set:  json.RawMessage(`{"every_seconds": 600, "keep_source": 3, "keep_target": "7", "limit_bytes_per_second": 5242880}`),
 		})
-		want := "[{frequency 1h → 10m} {keep here 2 → 3} {keep there last=24,hourly=24,daily=14,weekly=8,monthly=6 → last=7} {limit off → 5.0 MiB/s}]"
-		if got := fmt.Sprint(change.Changes); got != want {
-			t.Errorf("changes are %s", got)
+		want := []control.Fact{
+			{Name: "frequency", Text: "1h → 10m"},
+			{Name: "keep here", Text: "2 → 3"},
+			{Name: "keep there", Text: "last=24,hourly=24,daily=14,weekly=8,monthly=6 → last=7"},
+			{Name: "limit", Text: "off → 5.0 MiB/s"},
+		}
+		if !slices.Equal(change.Changes, want) {
+			t.Errorf("changes are %v", change.Changes)
 		}
 		if again := a.Edit(control.EditTask{Task: task, Set: json.RawMessage(`{"every_seconds": 600}`)}); !again.Unchanged {
 			t.Errorf("the same again: %+v", again)

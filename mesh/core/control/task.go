@@ -87,9 +87,11 @@ type Task struct {
 	Streams     *Streams    `json:"streams,omitempty"`      // of the current run, or else the last one
 }
 
-// ShowsHealth reports whether the state of the copy says more than that of the task: the copy has a problem, and no run is active.
+// ShowsHealth reports whether the state of the copy says more than that of the task: no run is active, and the copy has a problem
+// or was promoted.
 func (t Task) ShowsHealth() bool {
-	return t.Progress == nil && t.Health.State.IsProblem() && State(t.Health.State) != t.State
+	isStuck := t.Health.State.IsProblem() || t.Health.State == CopyPromoted && t.Enabled
+	return t.Progress == nil && isStuck && State(t.Health.State) != t.State
 }
 
 // TaskFailure is a failed run that no successful one has followed.

@@ -126,6 +126,17 @@ func (h Hours) LimitAt(now time.Time, zone *time.Location) int64 {
 	return cmp.Or(h.At(now, zone).Limit, h.Limit)
 }
 
+// InvalidSetting returns the name and the value of a setting that this version cannot parse, or "". Another version may have stored it.
+func InvalidSetting(s control.TaskSettings) (name, value string) {
+	if _, err := ParseWindow(s.Window); s.Window != "" && err != nil {
+		return "window", s.Window
+	}
+	if _, err := ParseCalendar(s.Schedule); s.Schedule != "" && err != nil {
+		return "schedule", s.Schedule
+	}
+	return "", ""
+}
+
 // HoursOf returns the Hours for the given settings. It ignores an invalid window.
 func HoursOf(s control.TaskSettings) Hours {
 	w, err := ParseWindow(s.Window)

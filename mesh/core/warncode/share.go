@@ -30,7 +30,7 @@ var _ = []string{
 	declare("share.offline", "the current copies cannot be confirmed", Degraded),
 	declare("share.incomplete", "the copies omit nested subvolumes", Degraded),
 	declare("share.uncovered", "clients see files that are not in the share", Degraded),
-	declare("share.too_few_copies", "a policy wants more current copies", Degraded),
+	declare("share.too_few_copies", "a policy wants more current copies", Degraded, Note),
 	declare("share.mass_change", "the copies may have replicated an attack or accident", Degraded),
 	declare("share.newer_work", "a restore left out work that only a snapshot still has", Degraded),
 	declare("share.restoring", "a rollback or failback has not finished", Degraded),

@@ -236,14 +236,11 @@ func (svc *Service) inspectRoute(r route) routeState {
 	return s
 }
 
-// invalidSetting returns why a task cannot run until it is edited, or "". Another version may have
-// stored a setting that this one cannot parse.
+// invalidSetting returns why a task cannot run until it is edited, or "".
 func invalidSetting(t state.Task) string {
-	if _, err := plan.ParseWindow(t.Window); t.Window != "" && err != nil {
-		return fmt.Sprintf("its window %q cannot be read; set it again", t.Window)
+	name, value := plan.InvalidSetting(t.Settings)
+	if name == "" {
+		return ""
 	}
-	if _, err := plan.ParseCalendar(t.Schedule); t.Schedule != "" && err != nil {
-		return fmt.Sprintf("its schedule %q cannot be read; set it again", t.Schedule)
-	}
-	return ""
+	return fmt.Sprintf("its %s %q cannot be read", name, value)
 }

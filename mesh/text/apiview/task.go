@@ -149,6 +149,12 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 	if shown.State == control.StateFailed && last.Code == "" {
 		shown.Hints = hint.List{hint.TaskRun.For(t.Name).Switch("--wait")}
 	}
+	switch name, _ := plan.InvalidSetting(t.Settings); name {
+	case "window":
+		shown.Hints = hint.List{hint.TaskEdit.For(t.Name).WithBlank("--window", "WINDOW")}
+	case "schedule":
+		shown.Hints = hint.List{hint.TaskEdit.For(t.Name).WithBlank("--schedule", "SCHEDULE")}
+	}
 	if !running && (step.Away || tree.IsAway(entry) && !step.Blocked) {
 		shown.State, shown.Reason = control.StateAway, plan.AwayReason
 		shown.Code, shown.Hints, shown.NextAt = "", nil, time.Time{}

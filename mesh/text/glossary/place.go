@@ -1,4 +1,4 @@
-// Package glossary names the terms of sentences for pages and alerts, whose readers have no command line.
+// Package glossary names places, appliances and replicas as their owner does. JSON and tab-separated lists keep the addresses.
 package glossary
 
 import (

@@ -2,7 +2,6 @@ package warning
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/certs"
@@ -132,7 +131,7 @@ func hasOnlyDisksAway(inv *inventory.Inventory, p health.Protection) bool {
 // It leaves out the shares that a warning in overdue explains, or that of an offline appliance or a failed run.
 func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []control.Condition) (list []control.Condition) {
 	var sources []certs.ID
-	disks := map[certs.ID][]string{}
+	disks := map[certs.ID][]phrase.Text{}
 	lastResorts := map[certs.ID]hint.List{}
 	missesTarget := func(t inventory.Task) bool { return inv.IsAsleep(t) && !health.IsAwayAsPlanned(inv, r.Disks, t.Target) }
 	for _, p := range r.Shares {
@@ -146,9 +145,9 @@ func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []c
 			sources = append(sources, source)
 		}
 		for _, t := range p.Tasks {
-			disk := svc.Peers.NameOf(t.Target) + ":" + t.TargetPool
+			disk := phrase.Place(svc.Peers.NameOf(t.Target), t.TargetPool)
 			if inv.IsAsleep(t) {
-				disk += " (switch " + svc.Peers.NameOf(t.Target) + " on)"
+				disk += phrase.Sprintf(" (switch %s on)", svc.Peers.NameOf(t.Target))
 			}
 			disks[source] = append(disks[source], disk)
 			lastResorts[source] = append(lastResorts[source], svc.forAwayPlace(inv, t)...)
@@ -159,7 +158,7 @@ func (svc *Service) allDisksAway(inv *inventory.Inventory, r Result, overdue []c
 		slices.Sort(disks[source])
 		hints := hint.List{hint.PoolList.Switch("--all")}.Append(lastResorts[source]...)
 		c := apiview.Condition(warncode.DiskAllAway, phrase.Of(name), hints,
-			"no disk for the copies from %s is mounted; plug in %s.", name, strings.Join(slices.Compact(disks[source]), " or "))
+			"no disk for the copies from %s is mounted; plug in %s.", name, phrase.Join(slices.Compact(disks[source]), " or "))
 		c.CanWait = true
 		c.Scope.Appliances = []string{name}
 		list = append(list, c)

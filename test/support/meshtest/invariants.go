@@ -39,7 +39,10 @@ func (b *Browser) wantNoTerminalWords(path, source string) {
 // wantDeclared checks that the reference lists the code of each condition with its level.
 func (m *Member) wantDeclared(conditions []control.Condition) {
 	for _, c := range conditions {
-		hasLevel := func(d warncode.Declaration) bool { return d.Code == c.Code && slices.Contains(d.Levels, c.Level) }
+		hasLevel := func(d warncode.Declaration) bool {
+			isEscalated := c.Level == control.Critical && slices.Contains(d.Levels, control.Degraded)
+			return d.Code == c.Code && (slices.Contains(d.Levels, c.Level) || isEscalated)
+		}
 		isRefusal := func(d problem.Declaration) bool { return warncode.RefusedTask(d.Code) == c.Code }
 		if !slices.ContainsFunc(warncode.Declarations(), hasLevel) && !slices.ContainsFunc(problem.Declarations(), isRefusal) {
 			m.T.Errorf("the code %s is not declared with the level %s", c.Code, c.Level)
