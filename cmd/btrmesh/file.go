@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
 )
 
 func fileTimeFlag() cli.Flag {
@@ -147,7 +148,7 @@ func (s *session) listFiles(h control.Head, raw []byte, t *table, none string, n
 func checkComplete(h control.Head) error {
 	var places []string
 	for _, gap := range h.Silent {
-		if place := gap.Appliance + ":" + gap.Pool; gap.Incomplete && !slices.Contains(places, place) {
+		if place := glossary.Address(h.Appliance, gap.Appliance+":"+gap.Pool); gap.Incomplete && !slices.Contains(places, place) {
 			places = append(places, place)
 		}
 	}

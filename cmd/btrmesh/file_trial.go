@@ -34,7 +34,7 @@ func runFileTest(s *session) error {
 	}
 	return ask(s, control.RouteFileTest, req, func(t control.RestoreTest) []string {
 		return []string{
-			fmt.Sprintf("✓ Restored %s from %s: %s. It matches the original.", t.To, s.places(t.Location)[0], s.Units.Size(t.SizeBytes)),
+			fmt.Sprintf("✓ Restored %s from %s: %s. It matches the original.", t.To, s.place(t.Location), s.Units.Size(t.SizeBytes)),
 			detail("note", "you can delete this file"),
 		}
 	})

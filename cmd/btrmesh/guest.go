@@ -118,7 +118,8 @@ func runGuestList(s *session) error {
 			s.bytes(&g.QuotaBytes), durationCell(new(float64(g.MinKeepSeconds))), s.ago(g.SeenAt),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, hint.VaultHost.ForBlank("DIRECTORY").WithBlank("--quota", "SIZE").Intro("There is no guest. To invite one").String(), notes...)
+	return s.list(a.Head, a.Raw, t,
+		hint.VaultHost.ForBlank("DIRECTORY").WithBlank("--quota", "SIZE").Intro("There is no guest. To invite one").String(), notes...)
 }
 
 func runGuestLimit(s *session) error {

@@ -245,7 +245,8 @@ func runPairDiscover(s *session) error {
 		notes = []string{"These announcements are not authenticated. Compare the ID when you pair."}
 	}
 	return s.list(a.Head, a.Raw, t,
-		hint.PairJoin.ForBlank("CODE").WithBlank("--at", "HOST").Intro("No appliances found on this network. Discovery needs UDP port 5353. You can still pair by address").String(), notes...)
+		hint.PairJoin.ForBlank("CODE").WithBlank("--at", "HOST").
+			Intro("No appliances found on this network. Discovery needs UDP port 5353. You can still pair by address").String(), notes...)
 }
 
 func runPairList(s *session) error {

@@ -213,7 +213,7 @@ func runPolicyShow(s *session) error {
 		}
 		for _, share := range p.Selected {
 			text := fmt.Sprintf("%s: %d of %d copies", share.Share, share.Copies, p.WantedCopies()) +
-				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
+				say.Prefixed(" → ", strings.Join(s.places(share.Targets...), ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: phrase.Of(text)})
 		}
 		facts = slices.Concat(facts, s.Exceptions(p), say.Holders(p), say.Shortages(p.Selected), say.Skipped(p))

@@ -185,7 +185,7 @@ func (s *session) targetsCell(share control.Share) cell {
 	for _, t := range share.ReplicatesTo {
 		place := t.Appliance
 		if t.Appliance == share.Appliance && t.Pool != "" {
-			place = s.places(t.Appliance + ":" + t.Pool)[0]
+			place = s.place(t.Appliance + ":" + t.Pool)
 		}
 		state := string(t.State)
 		if t.Health.State.IsProblem() || t.Health.State == control.CopyPaused {

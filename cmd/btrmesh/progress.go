@@ -65,7 +65,7 @@ func (b *progressBar) showPlaces(places []control.PlaceProgress, now time.Time) 
 	var lines []string
 	slowest := 1.0
 	for _, p := range places {
-		title := b.places(p.Appliance + ":" + p.Pool)[0]
+		title := b.place(p.Appliance + ":" + p.Pool)
 		fraction, isKnown := p.Fraction()
 		slowest = min(slowest, fraction)
 		if b.err.terminal {

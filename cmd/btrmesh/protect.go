@@ -92,7 +92,8 @@ func (s *session) showSheets(vaults []control.VaultChange) error {
 		if v.Sheet == nil {
 			continue
 		}
-		if err := s.block(slices.Concat(indentedWarnings(phrase.Strings(v.Warnings)), []string{""}, say.VaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
+		warnings := indentedWarnings(phrase.Strings(v.Warnings))
+		if err := s.block(slices.Concat(warnings, []string{""}, say.VaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
 			return err
 		}
 		if err := s.offerConfirmation(v.Vault.Name, hint.Status.Intro("To see when the disk can be unplugged").String()); err != nil {

@@ -13,7 +13,6 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
 )
 
@@ -203,7 +202,7 @@ func (s *session) unsearched(gaps []problem.Silence) error {
 	}
 	e := problem.Errorf(problem.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched in full.")
 	for _, gap := range gaps {
-		e = e.Fact("%s%s: %s", gap.Appliance, say.Prefixed(":", gap.Pool), gap.Reason)
+		e = e.Fact("%s: %s", phrase.Place(gap.Appliance, gap.Pool), gap.Reason)
 		if !gap.Hint.IsZero() {
 			e = e.Hint(gap.Hint)
 		}

@@ -64,7 +64,8 @@ var vaultLocation = regexp.MustCompile(`^(/|(s3|rest|sftp|friend):)|://`)
 // joinAsSuccessor pairs with the appliance that has printed a code, unless an earlier command has done so. It returns its ID.
 func (s *session) joinAsSuccessor(code string) (string, error) {
 	if s.dry.DryRun || s.has(flagTest) {
-		return "", problem.Usage("the copies behind a code can be seen only after pairing.").Hint(hint.PairJoin.ForBlank("CODE").WithBlank("--at", "HOST"))
+		return "", problem.Usage("the copies behind a code can be seen only after pairing.").
+			Hint(hint.PairJoin.ForBlank("CODE").WithBlank("--at", "HOST"))
 	}
 	if err := checkRequired(s.line, flagAt); err != nil {
 		return "", err

@@ -136,7 +136,8 @@ func runSnapshotPin(s *session) error {
 	req := control.PinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), PinTerms: s.pinTerms(), WithCopies: s.has(flagWithCopies)}
 	return ask(s, control.RouteSnapshotPin, req, func(c control.SnapshotChange) []string {
 		first := fmt.Sprintf("✓ Snapshot %s of %s on %s is %s.", c.Snapshots[0], c.Share, c.Appliance, s.Pin(*c.Pin))
-		details := slices.Concat(each(s.places(c.PinnedIn...), func(place string) string { return "Its copy in " + place + " is pinned too." }), phrase.Strings(c.Warnings))
+		details := slices.Concat(each(s.places(c.PinnedIn...), func(place string) string { return "Its copy in " + place + " is pinned too." }),
+			phrase.Strings(c.Warnings))
 		if len(c.Hints) > 0 {
 			details = append(details, "A place keeps its copy only if you pin it there too:")
 		}

@@ -138,7 +138,7 @@ func (s *session) summarisePlaces(places []control.PoolSpace) error {
 
 // spaceHeading names a pool or vault with its free space.
 func (s *session) spaceHeading(p control.PoolSpace) string {
-	switch place := p.Appliance + ":" + p.Pool; {
+	switch place := s.place(p.Appliance + ":" + p.Pool); {
 	case p.StoredBytes == nil:
 		return place + "   " + s.PoolSpace(p)
 	case p.SizeBytes > 0:

@@ -63,7 +63,7 @@ func (s *session) progressLines(st control.Status) (lines []string) {
 		if p.Source != st.Node.Appliance {
 			title += " from " + p.Source
 		}
-		lines = append(lines, title+" to "+s.places(p.Appliance + ":" + p.Pool)[0]+": "+strings.Join(s.PlaceFigures(p), ", ")+".")
+		lines = append(lines, title+" to "+s.place(p.Appliance+":"+p.Pool)+": "+strings.Join(s.PlaceFigures(p), ", ")+".")
 	}
 	if len(lines) == 0 {
 		return nil
@@ -76,7 +76,7 @@ func (s *session) diskLines(st control.Status) []string {
 	if len(st.Disks) == 0 {
 		return nil
 	}
-	return append([]string{""}, say.Disks(st.Disks, s.now)...)
+	return append([]string{""}, s.Disks(st.Disks, s.now)...)
 }
 
 // reachLines says how far back the history reaches in each place that is thinned, after an empty line.
@@ -90,7 +90,7 @@ func (s *session) reachLines(st control.Status) []string {
 
 // omissionLines says which files each vault leaves out, after an empty line.
 func (s *session) omissionLines(st control.Status) []string {
-	lines := say.Omissions(st.Protection, func(place string) string { return s.places(place)[0] })
+	lines := say.Omissions(st.Protection, s.place)
 	if len(lines) == 0 {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (s *session) lastTestLines(st control.Status) []string {
 		return nil
 	}
 	return append([]string{""}, each(st.RecoveryTests, func(t control.LastRecoveryTest) string {
-		return "Recovery test of " + s.places(t.Appliance + ":" + t.Pool)[0] + ": " + say.LastRecoveryTest(t, s.now) + "."
+		return "Recovery test of " + s.place(t.Appliance+":"+t.Pool) + ": " + say.LastRecoveryTest(t, s.now) + "."
 	})...)
 }
 

@@ -175,7 +175,8 @@ func runTaskList(s *session) error {
 			s.last(t.Last), durationCell(t.LagSeconds), coloured(s.Task(t), t.State), limit, textCell(t.Window),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, hint.TaskAdd.ForBlank("SHARE").WithBlank("--to", "APPLIANCE").WithBlank("--pool", "POOL").With("--every", "5m").Intro("No tasks. Add one").String())
+	return s.list(a.Head, a.Raw, t, hint.TaskAdd.ForBlank("SHARE").WithBlank("--to", "APPLIANCE").
+		WithBlank("--pool", "POOL").With("--every", "5m").Intro("No tasks. Add one").String())
 }
 
 // last returns a cell for a task's last finished run, such as "ok 2m04s ago".
@@ -194,7 +195,7 @@ func runTaskShow(s *session) error {
 			enabled = "enabled"
 		}
 		lines := []string{fmt.Sprintf("%s   %s → %s   %s   %s   lag %s",
-			t.Name, t.Share, say.Destination(t), say.Schedule(t.TaskSettings), enabled, say.Lasting(t.LagSeconds))}
+			t.Name, t.Share, s.place(say.Destination(t)), say.Schedule(t.TaskSettings), enabled, say.Lasting(t.LagSeconds))}
 		lines = append(lines, s.activityLines(t)...)
 		pace := strings.Join(s.Pace(t.TaskSettings), "    ")
 		lines = append(lines, detail("keep", say.Retention(t.TaskSettings, t.LocalOnly)+"    "+pace))
@@ -266,7 +267,9 @@ func runTaskDisable(s *session) error {
 			return []string{text, "  Released " + quantity.Count(*c.Released, "local snapshot") +
 				". The target was not changed. Enabling the task again requires a full run."}
 		}
-		return []string{text, "  " + hint.TaskEnable.For(name).Intro("The replica and snapshots are kept but no longer updated. Enable again").String()}
+		return []string{
+			text, "  " + hint.TaskEnable.For(name).Intro("The replica and snapshots are kept but no longer updated. Enable again").String(),
+		}
 	})
 }
 

@@ -106,7 +106,7 @@ func (s *session) addedLines(c control.TaskChange) []string {
 	}
 	lines := []string{
 		fmt.Sprintf("✓ task %s %s: %s → %s %s. %s",
-			t.Name, addedOrResumed(c.Resumed), t.Share, say.Destination(t), say.Schedule(t.TaskSettings), first),
+			t.Name, addedOrResumed(c.Resumed), t.Share, s.place(say.Destination(t)), say.Schedule(t.TaskSettings), first),
 	}
 	for _, part := range c.Nested {
 		lines = append(lines, fmt.Sprintf("  Task %s relays the nested subvolume %s.", part.Name, part.Share))

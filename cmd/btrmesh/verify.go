@@ -56,7 +56,7 @@ var proofMarks = map[control.Proof]string{
 func (s *session) printProofs(copies []control.VerifiedCopy) error {
 	var lines, notes []string
 	for _, c := range copies {
-		lines = append(lines, proofMarks[c.Proof]+" "+s.VerifiedCopy(c, s.places(c.Appliance + ":" + c.Pool)[0]).String())
+		lines = append(lines, proofMarks[c.Proof]+" "+s.VerifiedCopy(c, s.place(c.Appliance+":"+c.Pool)).String())
 		if c.Verified != nil {
 			notes = append(notes, warningLines(c.Verified.Spoilt, "")...)
 		}

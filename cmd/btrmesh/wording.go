@@ -19,6 +19,9 @@ func (s *session) answeredBy(h control.Head) {
 // places returns the owner's names for the addresses of places.
 func (s *session) places(addresses ...string) []string { return glossary.Addresses(s.Self, addresses) }
 
+// place is like places, for one address.
+func (s *session) place(address string) string { return glossary.Address(s.Self, address) }
+
 // placeCell returns a cell for the addresses of places.
 func (s *session) placeCell(addresses ...string) cell {
 	c := textCell(strings.Join(addresses, ", "))

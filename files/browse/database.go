@@ -205,7 +205,8 @@ func (s selection) journalsLeftIn(ctx context.Context, dest destination, rel str
 // refuseMix returns the error for a restore that would give a database the wrong journal.
 func (t tree) refuseMix(dest destination, reason string) *problem.Error {
 	h, snapshot := t.history, t.root.snapshot.name
-	e := problem.Errorf(problem.CodeJournalMismatch, "cannot restore %s from snapshot %s: %s. Nothing was changed.", dest.name, phrase.Snapshot(snapshot), reason)
+	e := problem.Errorf(problem.CodeJournalMismatch, "cannot restore %s from snapshot %s: %s. Nothing was changed.",
+		dest.name, phrase.Snapshot(snapshot), reason)
 	folder := dest.name
 	if !dest.IsDir {
 		folder = path.Dir(folder)

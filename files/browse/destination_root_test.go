@@ -85,7 +85,8 @@ func TestRestore_RefillsExFAT(t *testing.T) {
 	}{{"true", 0}, {"true", 0}, {"rm d/name~* d/x_y~*/file", 2}, {"rm -r d/*", 5}, {"true", 0}} {
 		f.shell(usb, step.script)
 		result, err := f.restoreOver(t.Context(), &link{}, req)
-		if err != nil || result.MissingPaths != step.missing || !strings.Contains(strings.Join(phrase.Strings(result.Warnings), " "), "left out: d/link") {
+		if err != nil || result.MissingPaths != step.missing ||
+			!strings.Contains(strings.Join(phrase.Strings(result.Warnings), " "), "left out: d/link") {
 			t.Fatalf("after %q: the result is %+v, %v", step.script, result, err)
 		}
 		if got := f.shell(usb, check); got != "plain colon upper lower inner 5" {

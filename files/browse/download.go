@@ -124,7 +124,8 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 		warnings = append(warnings, phrase.Of(leftEmpty(name)))
 	}
 	if len(warnings) > 0 {
-		text := phrase.Sprintf("Warnings about %s from snapshot %s:\n- %s\n", t.history.subject(), phrase.Snapshot(t.root.snapshot.name), phrase.Join(warnings, "\n- "))
+		text := phrase.Sprintf("Warnings about %s from snapshot %s:\n- %s\n", t.history.subject(),
+			phrase.Snapshot(t.root.snapshot.name), phrase.Join(warnings, "\n- "))
 		if err := archive.AddNote(warningsSuffix, text.String(), t.history.browser.Now); err != nil {
 			return err
 		}

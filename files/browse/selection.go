@@ -105,7 +105,9 @@ func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []p
 	case len(rest) == 0:
 		return all, []phrase.Text{phrase.Sprintf("%s is only in states that a rollback rejected", h.subject())}
 	case rest[0].Entry.Metadata != newest.Entry.Metadata:
-		return rest, []phrase.Text{phrase.Sprintf("passed over the newer snapshot %s, which a rollback rejected", phrase.Snapshot(newest.snapshot.name))}
+		return rest, []phrase.Text{
+			phrase.Sprintf("passed over the newer snapshot %s, which a rollback rejected", phrase.Snapshot(newest.snapshot.name)),
+		}
 	}
 	return rest, nil
 }
@@ -187,7 +189,8 @@ func (s selection) checkDamage(accept tolerance) error {
 	}
 	files, _ := s.history.damageOf(s.sources[0])
 	if !s.root.Entry.IsDir() {
-		return fail.NoReadableCopy(s.history.subject(), []phrase.Text{phrase.Sprintf("verification found it damaged in snapshot %s", phrase.Snapshot(s.root.snapshot.name))})
+		return fail.NoReadableCopy(s.history.subject(),
+			[]phrase.Text{phrase.Sprintf("verification found it damaged in snapshot %s", phrase.Snapshot(s.root.snapshot.name))})
 	}
 	return fail.SnapshotDamaged(s.history.subject(), s.root.snapshot.name, s.escape(files))
 }

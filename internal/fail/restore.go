@@ -35,7 +35,8 @@ func PartsUnverified(replica, snapshot string, count int, paths string) *problem
 // PartReplaced reports that the replica of a nested subvolume has moved on to another subvolume, so the
 // source has nothing to compare with.
 func PartReplaced(replica, path, source, task string) *problem.Error {
-	return problem.Errorf(problem.CodePartMissing, "%s was replaced after the newest snapshot of %s, so it cannot be tested.", path, phrase.Replica(replica)).
+	return problem.Errorf(problem.CodePartMissing, "%s was replaced after the newest snapshot of %s, so it cannot be tested.",
+		path, phrase.Replica(replica)).
 		Hint(hint.TaskRun.For(task).Switch("--wait").On(source))
 }
 

@@ -75,7 +75,8 @@ func SSHKeyRefused(host, user, publicKey string) *problem.Error {
 // SSHKeyBlockRefused is like SSHKeyRefused for ProFTPD, which needs the key as a block of lines.
 func SSHKeyBlockRefused(host, user, publicKey string, block []string) *problem.Error {
 	e := SSHKeyRefused(host, user, publicKey)
-	e.Facts = phrase.Each(append([]string{"the server is ProFTPD; add these lines, without indentation, to that account's authorized keys, and try again:"},
+	const instruction = "the server is ProFTPD; add these lines, without indentation, to that account's authorized keys, and try again:"
+	e.Facts = phrase.Each(append([]string{instruction},
 		block...))
 	return e
 }

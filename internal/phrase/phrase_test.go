@@ -55,7 +55,8 @@ func TestText_NamesCannotForgeTerms(t *testing.T) {
 func TestCause(t *testing.T) {
 	server := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 9000}
 	dial := func(err error) error {
-		return fmt.Errorf("read config: %w", &url.Error{Op: "Get", URL: "http://x/y", Err: &net.OpError{Op: "dial", Net: "tcp", Addr: server, Err: err}})
+		return fmt.Errorf("read config: %w",
+			&url.Error{Op: "Get", URL: "http://x/y", Err: &net.OpError{Op: "dial", Net: "tcp", Addr: server, Err: err}})
 	}
 	for want, err := range map[string]error{
 		"disk on fire":                     errors.New("disk on fire"),

@@ -30,7 +30,8 @@ var (
 			hint.Shell("sudo mv -T %s %s", "{path}", "{aside}").Intro("to use that name, rename the existing share first")))
 
 	CodeTaskExists = declare("task_exists", ExitConflict, "an equivalent task already exists",
-		says("{share} already replicates to "+phrase.Place("{target}", "{pool}")+" (task {task}, disabled since {since}).", hint.TaskEnable.For("{task}")),
+		says("{share} already replicates to "+phrase.Place("{target}", "{pool}")+" (task {task}, disabled since {since}).",
+			hint.TaskEnable.For("{task}")),
 		says("{share} already replicates to "+phrase.Place("{target}", "{pool}")+" (task {task}).", hint.TaskList))
 
 	CodePolicyExists = declare("policy_exists", ExitConflict, "a policy has that name",

@@ -51,7 +51,8 @@ var (
 	CodeNoCommonSnapshot = declare("no_common_snapshot", ExitTransfer, "an incremental transfer is impossible",
 		says("{replaced} is a new subvolume, unrelated to the share that {task} replicated. The replica was not changed.",
 			hint.Restore.For("{task}").With("--as", "{replaced}-restored"),
-			hint.Shell("sudo mv -T %s %s && sudo mv -T %s %s", "{path}", "{path}-new", "{path}-restored", "{path}").Intro("then put the restored share in place"),
+			hint.Shell("sudo mv -T %s %s && sudo mv -T %s %s", "{path}", "{path}-new", "{path}-restored", "{path}").
+				Intro("then put the restored share in place"),
 			hint.TaskRun.For("{task}").Switch("--full").Intro("or replicate the new share instead")),
 		says("{task} has no snapshot in common with {target} any more; a full send of ~{need} is needed.",
 			hint.TaskRun.For("{task}").Switch("--full")))

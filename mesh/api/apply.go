@@ -84,7 +84,9 @@ func (a *API) describeApplied(c manifest.Change, account loss.Account) control.F
 	case c.Option != nil:
 		return a.describeAppliedOption(*c.Option)
 	case c.Place != nil:
-		return control.Fact{Name: "place " + a.svc.View.Target(c.Place.Place), Text: phrase.Sprintf("edit%s", a.describePruning(c.Place.Edits, account))}
+		return control.Fact{
+			Name: "place " + a.svc.View.Target(c.Place.Place), Text: phrase.Sprintf("edit%s", a.describePruning(c.Place.Edits, account)),
+		}
 	case c.Task != nil:
 		return control.Fact{Name: "task " + c.Task.Name, Text: a.describeAppliedTask(*c.Task, account)}
 	default:

@@ -33,7 +33,9 @@ func (a *API) ConvertFolder(ctx context.Context, req control.ConvertFolder) (con
 		if r.Outer != "" {
 			done.Plan.Facts = append(done.Plan.Facts,
 				control.Fact{Name: "copies", Text: phrase.Sprintf("it becomes a part of %s; %s", r.Outer, a.describeFutureCopies(r))},
-				control.Fact{Name: "history", Text: phrase.Sprintf("older snapshots of %s keep its files, for a restore or a rollback of %s", r.Outer, r.Outer)},
+				control.Fact{
+					Name: "history", Text: phrase.Sprintf("older snapshots of %s keep its files, for a restore or a rollback of %s", r.Outer, r.Outer),
+				},
 			)
 		}
 	}

@@ -153,7 +153,8 @@ var codeCommands = map[certs.Purpose]string{
 // parseCode parses the code of an invite. Its errors never quote the code.
 func parseCode(purpose certs.Purpose, code string) (certs.Invite, error) {
 	if actual, isCode := certs.PurposeOf(code); isCode && actual != purpose {
-		return certs.Invite{}, problem.Usage("this code is for %s.", phrase.Option("another command: btrmesh "+codeCommands[actual]+" --at HOST", "another form"))
+		return certs.Invite{}, problem.Usage("this code is for %s.",
+			phrase.Option("another command: btrmesh "+codeCommands[actual]+" --at HOST", "another form"))
 	}
 	invite, err := certs.ParseInviteFor(purpose, code)
 	if err != nil {

@@ -95,7 +95,8 @@ func (a *API) failAway(copies []control.SyncCopy) {
 		switch {
 		case c.Result != control.ResultAway:
 		case strings.HasPrefix(c.Place, a.Name()+":"):
-			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "the disk is not mounted.").Hint(hint.Say("plug it in and mount it, then repeat the command"))
+			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "the disk is not mounted.").
+				Hint(hint.Say("plug it in and mount it, then repeat the command"))
 		default:
 			copies[i].Error = problem.Errorf(problem.CodePoolAbsent, "its appliance is off, or the disk is not mounted there.").
 				Hint(hint.Say("bring it back, then repeat the command"))

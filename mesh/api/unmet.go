@@ -36,7 +36,8 @@ func unmetWarnings(c policy.Change) (warnings []phrase.Text) {
 	return warnings
 }
 
-var noDeltaInVault = phrase.Option("--delta", "sending only changed blocks") + " has no effect on a vault, which always stores only the changed data"
+var noDeltaInVault = phrase.Option("--delta", "sending only changed blocks") +
+	" has no effect on a vault, which always stores only the changed data"
 
 // unmetByTask returns warnings about the requested settings that t cannot use.
 func unmetByTask(t state.Task, requested task.Settings) []phrase.Text {

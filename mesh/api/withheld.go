@@ -47,7 +47,8 @@ func newPoolNote(pool string, shares []string) control.Condition {
 		hint.Protect.With("--share", placement.WholePool(pool)).Remark("copies its shares, also later ones"),
 		hint.NoticeDismiss.For(warncode.PoolUnprotected, pool).Remark("if it needs no copy"),
 	}
-	return apiview.Condition(warncode.PoolUnprotected, phrase.Of(pool), hints, "pool %s is new, and its shares are not copied: %s.", pool, btrfs.Some(shares))
+	return apiview.Condition(warncode.PoolUnprotected, phrase.Of(pool), hints,
+		"pool %s is new, and its shares are not copied: %s.", pool, btrfs.Some(shares))
 }
 
 func rockstorReplicaNote(s placement.Share) control.Condition {

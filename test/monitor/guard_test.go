@@ -413,7 +413,8 @@ func TestAcknowledge_IsNotTheFirstHintWhileAShareAwaitsItsRollback(t *testing.T)
 
 		causes := b.Overview().Causes
 		i := slices.IndexFunc(causes, func(c control.Cause) bool { return c.Code == "guard.mass_change" })
-		if i < 0 || !strings.Contains(causes[i].Hints[0].String(), "diff photos") || !strings.Contains(causes[i].Hints[1].String(), "rollback tank:photos ") {
+		if i < 0 || !strings.Contains(causes[i].Hints[0].String(), "diff photos") ||
+			!strings.Contains(causes[i].Hints[1].String(), "rollback tank:photos ") {
 			t.Fatalf("the causes are %+v, want a mass change whose first hints show and roll back photos", causes)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))

@@ -290,7 +290,8 @@ func TestFolderNote_HintsOnlyAConversionThatWorks(t *testing.T) {
 	a.InPool(shellHelpers + "new images/vm; echo loose > images/disk.raw")
 	a.Must("protect")
 	note := a.AwaitWarning("pool.folders")
-	if !strings.Contains(note.Text.String(), `contains the subvolume "vm"`) || strings.Contains(strings.Join(note.Hints.Strings(), "\n"), "share convert") {
+	if !strings.Contains(note.Text.String(), `contains the subvolume "vm"`) ||
+		strings.Contains(strings.Join(note.Hints.Strings(), "\n"), "share convert") {
 		t.Errorf("got %+v", note)
 	}
 	a.InPool("mkdir scans; echo page > scans/one")

@@ -203,7 +203,7 @@ func TestSleepingNAS_WithItsOwnSharesIsNoDisk(t *testing.T) {
 		b.Add("office", a, 60)
 		time.Sleep(2 * time.Minute)
 		page := meshtest.Text(t, a.Browse().Get("/places").Body.String())
-		text := page + strings.Join(say.Disks(a.Overview().Disks, time.Now()), " ")
+		text := page + strings.Join(say.Style{}.Disks(a.Overview().Disks, time.Now()), " ")
 		wantWords(t, text, "All 2 places are connected", "leave it mounted")
 		if strings.Contains(text, "unplug") || strings.Contains(text, "no pool") {
 			t.Errorf("nas-b counts as a disk:\n%s", text)

@@ -271,7 +271,8 @@ func TestPool_DiscoveryIgnoresMountedShare(t *testing.T) {
 	a.Start()
 	top := t.TempDir()
 	_, stderr, _ := a.Run("pool", "list")
-	_, hint, ok := strings.Cut(stderr, "only part of the btrfs first is mounted there, such as a share.\n  hint: mount the top level of the btrfs too: sudo ")
+	_, hint, ok := strings.Cut(stderr,
+		"only part of the btrfs first is mounted there, such as a share.\n  hint: mount the top level of the btrfs too: sudo ")
 	if !ok {
 		t.Fatalf("pool list printed:\n%s", stderr)
 	}

@@ -112,7 +112,8 @@ func TestStatus_ExplainsARunThatACrashInterrupted(t *testing.T) {
 		a.Start()
 		failed := a.ConditionsOf("task.failed")
 		const text = "photos-nas-b failed: its last run was interrupted, and is retried automatically."
-		if len(failed) != 1 || failed[0].Text.String() != text || !slices.Equal(failed[0].Hints.Strings(), []string{"sudo btrmesh task run photos-nas-b --wait"}) {
+		if len(failed) != 1 || failed[0].Text.String() != text ||
+			!slices.Equal(failed[0].Hints.Strings(), []string{"sudo btrmesh task run photos-nas-b --wait"}) {
 			a.T.Errorf("status has %+v", failed)
 		}
 		time.Sleep(time.Minute)

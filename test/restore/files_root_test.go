@@ -101,7 +101,8 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	restoreFile(a, "photos/dir/caf\xe9")
 	f.WantText("dir/caf\xe9", "latin\n")
 	f.Shell(`test "$(stat -c %a:%u:%g dir)" = 750:7:8; rm same`)
-	if warnings := restoreFile(a, "photos", "--at", first, "--overwrite").Warnings; !strings.Contains(strings.Join(phrase.Strings(warnings), "\n"), "nested") {
+	overwritten := restoreFile(a, "photos", "--at", first, "--overwrite")
+	if warnings := overwritten.Warnings; !strings.Contains(strings.Join(phrase.Strings(warnings), "\n"), "nested") {
 		t.Errorf("the warnings %q do not name the subvolume that never had a task", warnings)
 	}
 	f.WantText("same", "same\n")

@@ -255,7 +255,8 @@ func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 		c.Replace("nas-a", d)
 		plan, err := d.RecoveryPlan(d.Ctx(), control.Recover{})
 		d.Check(err)
-		if shown := strings.Join(phrase.Strings(say.Style{}.Recovery(plan)), "\n"); !strings.Contains(shown, "everything: copy all to 2 other appliances") {
+		shown := strings.Join(phrase.Strings(say.Style{}.Recovery(plan)), "\n")
+		if !strings.Contains(shown, "everything: copy all to 2 other appliances") {
 			f.T.Errorf("the plan does not show the policy:\n%s", shown)
 		}
 		meshtest.WantCode(f.T, d.RecoverAll(), problem.CodeRunFailed)

@@ -127,7 +127,8 @@ func TestRecover_WarnsOfMassChange(t *testing.T) {
 			}
 		}
 		b.Replace("nas-a", c)
-		if plan, err := c.RecoveryPlan(c.Ctx(), control.Recover{}); err != nil || !strings.Contains(strings.Join(plan.Warnings.Strings(), " "), good) {
+		if plan, err := c.RecoveryPlan(c.Ctx(), control.Recover{}); err != nil ||
+			!strings.Contains(strings.Join(plan.Warnings.Strings(), " "), good) {
 			f.T.Errorf("the plan does not name %s: %+v, %v", good, plan, err)
 		}
 	})

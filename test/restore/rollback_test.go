@@ -263,7 +263,8 @@ func TestRollback_UndoNamesTheStateBeforeASeries(t *testing.T) {
 		undo := control.Rollback{Shares: []string{"photos"}, Undo: true}
 		for range 2 {
 			done := a.Succeeds(a.TryRollback(undo))
-			if len(done.Warnings) != 1 || len(done.Next) != 1 || !strings.HasSuffix(done.Next[0].String(), "sudo btrmesh rollback photos --to "+original) {
+			if len(done.Warnings) != 1 || len(done.Next) != 1 ||
+				!strings.HasSuffix(done.Next[0].String(), "sudo btrmesh rollback photos --to "+original) {
 				a.T.Fatalf("the undo says %q and %q, want a way to snapshot %s", done.Warnings, done.Next, original)
 			}
 			a.WantFile("photos", "stray", "file")

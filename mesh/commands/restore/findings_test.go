@@ -27,7 +27,10 @@ func TestFindingsOfEmpty(t *testing.T) {
 		"old copy, on its holder": {part: excluded, want: []finding.Finding{finding.NoLongerCopied{}}},
 		"old copy, on its source": {excluded, []state.Task{{Name: "raw", ShareUUID: excluded.Share}}, []finding.Finding{finding.NoLongerCopied{}}, "raw"},
 		"copied again":            {excluded, []state.Task{{ShareUUID: excluded.Share, Enabled: true}}, []finding.Finding{finding.PartLeftEmpty{}}, ""},
-		"layer":                   {part: nesting.Part{Path: "btrfs/subvolumes/1", State: nesting.Excluded, Record: layer}, want: []finding.Finding{finding.LayersLeftEmpty{}}},
+		"layer": {
+			part: nesting.Part{Path: "btrfs/subvolumes/1", State: nesting.Excluded, Record: layer},
+			want: []finding.Finding{finding.LayersLeftEmpty{}},
+		},
 	} {
 		f := finderOf(hourly(1))
 		f.tasks = c.tasks

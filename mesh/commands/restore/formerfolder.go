@@ -200,7 +200,8 @@ func (o *Order) chooseBeforePart(notFound error) (Choice, error) {
 		return Choice{}, notFound
 	}
 	if o.Folder != "" {
-		return Choice{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.", phrase.Snapshot(c.Root.Name), part.Name).
+		return Choice{}, problem.Errorf(problem.CodeSnapshotNotFound, "snapshot %s is from before %s was a subvolume.",
+			phrase.Snapshot(c.Root.Name), part.Name).
 			Fact("a restore brings back the files of a folder in it and keeps new ones; a rollback of %s also removes those", part.Name).
 			Hint(hint.Restore.For(path.Join(part.Name, o.Folder)).With("--at", c.Root.Name).Switch("--overwrite"))
 	}

@@ -49,7 +49,8 @@ func (p *Plan) explainFolder(err error) error {
 		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s leaves out %s, which matches the pattern %s. Nothing was changed.",
 			phrase.Snapshot(root.Snapshot.Name), name, pattern).Hint(hint.FileVersions.For(name))
 	case errors.Is(err, inplace.ErrNoFolder):
-		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.", phrase.Snapshot(root.Snapshot.Name), name).
+		return problem.Errorf(problem.CodeFileNotFound, "snapshot %s has no folder %s. Nothing was changed.",
+			phrase.Snapshot(root.Snapshot.Name), name).
 			Fact("restore a single file instead of rolling it back").Hint(hint.FileVersions.For(name))
 	case errors.Is(err, inplace.ErrFolderBlocked):
 		return fail.BadDestination(name, inplace.ErrFolderBlocked.Error())

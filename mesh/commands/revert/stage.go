@@ -115,7 +115,8 @@ func (p *Plan) explain(step *Step, err error) error {
 	}
 	if conflict, ok := errors.AsType[*inplace.NestedConflictError](err); ok {
 		return problem.Errorf(problem.CodeShareExists, "snapshot %s has other data where the subvolume %s is now.",
-			phrase.Snapshot(step.Snapshot.Name), path.Join(step.Live.Name, conflict.Path)).Fact("move that subvolume out of the share, then repeat the command")
+			phrase.Snapshot(step.Snapshot.Name), path.Join(step.Live.Name, conflict.Path)).
+			Fact("move that subvolume out of the share, then repeat the command")
 	}
 	if conflict, ok := errors.AsType[*inplace.IgnoredConflictError](err); ok {
 		return problem.Errorf(problem.CodeShareExists, "snapshot %s has a file where the folder %s is now, and that has ignored files.",

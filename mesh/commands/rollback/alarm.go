@@ -193,7 +193,8 @@ func (r *rollingBack) checkOutOfReach(in rollbackPool, share string, open []rest
 		return nil
 	}
 	e := problem.Errorf(problem.CodePeerUnreachable,
-		"%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.", phrase.PlaceAt(place), phrase.Snapshot(newer.Snapshot), share)
+		"%s has pinned snapshot %s of %s, which is newer than any other pin. Nothing was changed.",
+		phrase.PlaceAt(place), phrase.Snapshot(newer.Snapshot), share)
 	return restore.WithGaps(e, in.finder.GapsAt(c.ID.Holder, c.PoolName)).
 		Fact("bring that place back and repeat the command; %s, it uses an older snapshot",
 			phrase.Option("with --allow-missing", "if you allow missing parts"))

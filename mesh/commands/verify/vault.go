@@ -50,7 +50,8 @@ func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *o
 		err = v.WriteStream(ctx, io.Discard, vaultpool.Download{Snapshot: newest.Local})
 	}
 	if vaultpool.IsDamage(err) { // the check that this has started marks the snapshots
-		return result, problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: vault %s has lost some of its data.", phrase.Replica(r.Address), v.Name()).
+		return result, problem.Errorf(problem.CodeReplicaDamaged, "%s is damaged: vault %s has lost some of its data.",
+			phrase.Replica(r.Address), v.Name()).
 			Fact("%s", err).Hint(hint.VaultCheck.For(v.Name()))
 	}
 	if err != nil {

@@ -31,7 +31,8 @@ type MovedFilesPinned struct {
 }
 
 func (f MovedFilesPinned) explain(string) hint.Hint {
-	return hint.Say("snapshot %s of %s is pinned for that restore until %s", phrase.Snapshot(f.Moved.Snapshot), f.Moved.From, f.Until.Format(time.DateOnly))
+	return hint.Say("snapshot %s of %s is pinned for that restore until %s", phrase.Snapshot(f.Moved.Snapshot),
+		f.Moved.From, f.Until.Format(time.DateOnly))
 }
 
 // MovedFilesNotPinned means that the snapshot that another finding recommends may expire.
@@ -41,7 +42,8 @@ type MovedFilesNotPinned struct {
 }
 
 func (f MovedFilesNotPinned) explain(string) hint.Hint {
-	return hint.Say("restore from snapshot %s of %s now, because it could not be pinned: %s", phrase.Snapshot(f.Moved.Snapshot), f.Moved.From, f.Problem)
+	return hint.Say("restore from snapshot %s of %s now, because it could not be pinned: %s",
+		phrase.Snapshot(f.Moved.Snapshot), f.Moved.From, f.Problem)
 }
 
 // PartLeftEmpty means that a part has no snapshot for the chosen time.

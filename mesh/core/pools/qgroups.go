@@ -27,7 +27,8 @@ func QuotaProblem(pool string, health btrfs.QuotaHealth) string {
 // lasting one.
 func QuotaHints(path string) (rescan hint.Hint, lasting hint.Hint) {
 	return hint.Shell("sudo btrfs quota rescan -w %s", path),
-		hint.Shell("sudo btrfs qgroup show -pr %s", path).Intro("if that does not last, take the replicated shares out of higher quota groups with btrfs qgroup remove; to list them")
+		hint.Shell("sudo btrfs qgroup show -pr %s", path).
+			Intro("if that does not last, take the replicated shares out of higher quota groups with btrfs qgroup remove; to list them")
 }
 
 // QuotaWarnings returns a warning with its fix if the pool's quotas are inconsistent, and another if

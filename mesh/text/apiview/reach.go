@@ -20,7 +20,8 @@ import (
 // Unreachable explains why a member that answers the others cannot be reached from here. It has at least one hint.
 func (svc *Service) Unreachable(id certs.ID) control.Condition {
 	name := svc.Peers.NameOf(id)
-	c := Condition(warncode.ApplianceUnreachable, phrase.Of(name), nil, "%s answers other members but cannot be reached from %s.", name, svc.Name())
+	c := Condition(warncode.ApplianceUnreachable, phrase.Of(name), nil, "%s answers other members but cannot be reached from %s.",
+		name, svc.Name())
 	isBehindNAT := svc.Peers.IsLikelyBehindNAT(id)
 	if isBehindNAT {
 		c.Text += " Both are probably behind NAT."

@@ -51,7 +51,9 @@ func (svc *Service) Replica(r inventory.Replica, tree *sharetree.Tree) control.R
 	held := health.OfReplica(tree, c, now)
 	shown.Health = svc.CopyHealth(held)
 	if source, _ := tree.Member(r.ID.Source); held.Health.State == control.CopyLate && svc.awaitsFirstReport(source.At, c) {
-		shown.Health = control.CopyHealth{State: control.CopyUnknown, Reason: control.ReasonNoReport, Text: phrase.Sprintf("%s has not reported yet", r.From)}
+		shown.Health = control.CopyHealth{
+			State: control.CopyUnknown, Reason: control.ReasonNoReport, Text: phrase.Sprintf("%s has not reported yet", r.From),
+		}
 	}
 	shown.State = replicaState(shown.Health, shown.Progress != nil)
 	shown.Reason = shown.Health.Text

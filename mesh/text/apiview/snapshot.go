@@ -117,7 +117,8 @@ func (svc *Service) UnpinChange(subject string, c snapshots.Change) control.Snap
 	shown := svc.SnapshotChange(subject, c)
 	for _, held := range c.Copies {
 		if slices.ContainsFunc(held.Pins, func(p model.Pin) bool { return p.Kind == model.PinManual }) {
-			shown.Warnings = append(shown.Warnings, phrase.Sprintf("its copy in %s stays pinned", phrase.Place(svc.Peers.NameOf(held.Holder), held.Pool)))
+			shown.Warnings = append(shown.Warnings,
+				phrase.Sprintf("its copy in %s stays pinned", phrase.Place(svc.Peers.NameOf(held.Holder), held.Pool)))
 			shown.Hints = append(shown.Hints, svc.On(held.Holder, hint.SnapshotUnpin.For(held.Replica, c.Snapshots[0])))
 		}
 	}

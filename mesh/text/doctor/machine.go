@@ -30,7 +30,8 @@ func checkSupervision(*Service, context.Context, []control.Appliance) []control.
 		return []control.Condition{{
 			Level: control.Degraded, Text: "the systemd watchdog is off, so btrmesh will not be restarted if it hangs.",
 			Hints: hint.List{
-				hint.Generate.For("systemd").Redirected("| sudo tee /etc/systemd/system/btrmesh.service").Then(hint.Shell("sudo systemctl daemon-reload"), hint.RestartDaemon),
+				hint.Generate.For("systemd").Redirected("| sudo tee /etc/systemd/system/btrmesh.service").
+					Then(hint.Shell("sudo systemctl daemon-reload"), hint.RestartDaemon),
 			},
 		}}
 	}
@@ -55,7 +56,9 @@ func bufferConditions(dir string) (list []control.Condition) {
 				Level: control.Degraded,
 				Text: phrase.Sprintf("net.core.%s is %d, below %d. This limits throughput above 1 Gbit/s.", name, n,
 					udpBufferBytes),
-				Hints: hint.List{hint.Generate.For("sysctl").Redirected("| sudo tee /etc/sysctl.d/60-btrmesh.conf").Then(hint.Shell("sudo sysctl --system"))},
+				Hints: hint.List{
+					hint.Generate.For("sysctl").Redirected("| sudo tee /etc/sysctl.d/60-btrmesh.conf").Then(hint.Shell("sudo sysctl --system")),
+				},
 			})
 		}
 	}

@@ -63,7 +63,9 @@ func (svc *Service) describePath(name string, seen peers.View) *control.Conditio
 	case gateway != "":
 		return &control.Condition{Level: control.Note, Text: phrase.Sprintf("%s is connected via %s, which carries all of its data.", name, gateway)}
 	case seen.Punched:
-		return &control.Condition{Level: control.Note, Text: phrase.Sprintf("%s has a direct connection through NAT; a gateway only sets it up.", name)}
+		return &control.Condition{
+			Level: control.Note, Text: phrase.Sprintf("%s has a direct connection through NAT; a gateway only sets it up.", name),
+		}
 	}
 	return nil
 }

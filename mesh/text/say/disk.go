@@ -5,11 +5,12 @@ import (
 
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/glossary"
 )
 
 // Disk says whether a rotating disk can be unplugged, or when it is due back. Dates are in the zone of now.
-func Disk(d control.Disk, now time.Time) string {
-	name := d.Appliance + ":" + d.Pool
+func (s Style) Disk(d control.Disk, now time.Time) string {
+	name := glossary.Address(s.Self, d.Appliance+":"+d.Pool)
 	switch d.State {
 	case control.DiskReady:
 		if d.HasShares {
@@ -37,10 +38,10 @@ func Disk(d control.Disk, now time.Time) string {
 }
 
 // Disks describes each rotating disk in one line.
-func Disks(disks []control.Disk, now time.Time) []string {
+func (s Style) Disks(disks []control.Disk, now time.Time) []string {
 	var lines []string
 	for _, d := range disks {
-		lines = append(lines, Disk(d, now))
+		lines = append(lines, s.Disk(d, now))
 	}
 	return lines
 }

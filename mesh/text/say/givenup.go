@@ -1,9 +1,6 @@
 package say
 
 import (
-	"fmt"
-	"strings"
-
 	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 )
@@ -16,26 +13,26 @@ func GivingUp(g *control.GivenUp) (facts []control.Fact) {
 	if g == nil {
 		return nil
 	}
-	add := func(name, format string, list []string) {
+	add := func(name, format string, list []phrase.Text) {
 		if len(list) == 0 {
 			return
 		}
-		names := strings.Join(list[:min(len(list), maxGivenUp)], ", ")
+		names := phrase.Join(list[:min(len(list), maxGivenUp)], ", ")
 		if more := len(list) - maxGivenUp; more > 0 {
-			names += fmt.Sprintf(" and %d more", more)
+			names += phrase.Sprintf(" and %d more", more)
 		}
 		facts = append(facts, control.Fact{Name: name, Text: phrase.Sprintf(format, names)})
 	}
-	add("archived", "%s; no snapshot is deleted", g.Archived)
-	add("policies", "%s: only the other places remain", g.EditedPolicies)
-	add("policies", "%s: removed, because no other place remains", g.RemovedPolicies)
-	add("access", "ends for %s", g.Denied)
-	var placed []string
+	add("archived", "%s; no snapshot is deleted", phrase.Each(g.Archived))
+	add("policies", "%s: only the other places remain", phrase.Each(g.EditedPolicies))
+	add("policies", "%s: removed, because no other place remains", phrase.Each(g.RemovedPolicies))
+	add("access", "ends for %s", phrase.Each(g.Denied))
+	var placed []phrase.Text
 	for _, p := range g.Placed {
-		placed = append(placed, p.Share+" → "+p.Target)
+		placed = append(placed, phrase.Sprintf("%s → %s", p.Share, phrase.PlaceAt(p.Target)))
 	}
 	add("instead", "%s", placed)
-	add("others", "copies from %s go there too; remove the place there as well", g.OtherSources)
-	add("at risk", "no other task copies %s", g.Uncopied)
+	add("others", "copies from %s go there too; remove the place there as well", phrase.Each(g.OtherSources))
+	add("at risk", "no other task copies %s", phrase.Each(g.Uncopied))
 	return facts
 }

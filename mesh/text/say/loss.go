@@ -44,7 +44,8 @@ func (at placeChanges) isUnknown() bool {
 func (s Style) unreadPlaces(h *control.HistoryChange, consequence string) (facts []control.Fact) {
 	for _, at := range byPlace(h) {
 		if at.isUnknown() {
-			facts = append(facts, control.Fact{Name: "unknown", Text: phrase.Sprintf("%s cannot be read, so %s", glossary.Address(s.Self, at.place), consequence)})
+			facts = append(facts,
+				control.Fact{Name: "unknown", Text: phrase.Sprintf("%s cannot be read, so %s", glossary.Address(s.Self, at.place), consequence)})
 		}
 	}
 	return facts

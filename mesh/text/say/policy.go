@@ -105,7 +105,8 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 	}
 	for _, share := range d.Shares {
 		if share.State == control.DrainOnlyCopy {
-			facts = append(facts, control.Fact{Name: "warning", Text: phrase.Sprintf("no place that stays has confirmed a copy of %s that is as new", share.Share)})
+			facts = append(facts,
+				control.Fact{Name: "warning", Text: phrase.Sprintf("no place that stays has confirmed a copy of %s that is as new", share.Share)})
 		}
 	}
 	others := "no other source depends on " + d.Appliance

@@ -37,7 +37,8 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		facts = append(facts, control.Fact{Name: "note", Text: text})
 	}
 	if p.Policy.Thins() {
-		facts = append(facts, control.Fact{Name: "when full", Text: phrase.Sprintf("delete the oldest snapshots there, but keep %s", p.Policy.MinimumHistory())})
+		facts = append(facts,
+			control.Fact{Name: "when full", Text: phrase.Sprintf("delete the oldest snapshots there, but keep %s", p.Policy.MinimumHistory())})
 	}
 	if away := p.Policy.AwaySeconds; away > 0 {
 		facts = append(facts, control.Fact{

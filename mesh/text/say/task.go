@@ -112,7 +112,7 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 	}
 	facts := []control.Fact{
 		{Name: "share", Text: phrase.Sprintf("%s, pool %s%s", t.Share, t.Pool, s.Size(", %s referenced", t.ReferencedBytes))},
-		{Name: "target", Text: phrase.Sprintf("%s, pool %s%s%s", t.Target, t.TargetPool, s.Size(", %s free", t.FreeBytes), may)},
+		{Name: "target", Text: phrase.Sprintf("%s, %s%s%s", t.Target, phrase.Pool(t.TargetPool), s.Size(", %s free", t.FreeBytes), may)},
 		{Name: "frequency", Text: phrase.Sprintf("%s; keep %s", s.Settings(t.TaskSettings)[0].Text, Retention(t.TaskSettings, false))},
 	}
 	hasPace := slices.ContainsFunc(setting.All, func(one setting.Setting) bool {

@@ -15,7 +15,8 @@ func Tidying(t control.Tidied) (facts []control.Fact) {
 		facts = append(facts, control.Fact{Name: "exclude", Text: phrase.Sprintf("from policy %s", strings.Join(t.Policies, ", "))})
 	}
 	if len(t.Tasks) > 0 {
-		facts = append(facts, control.Fact{Name: "archive", Text: phrase.Sprintf("%s: %s", quantity.Count(int64(len(t.Tasks)), "task"), someNames(t.Tasks))})
+		facts = append(facts,
+			control.Fact{Name: "archive", Text: phrase.Sprintf("%s: %s", quantity.Count(int64(len(t.Tasks)), "task"), someNames(t.Tasks))})
 	}
 	for _, item := range t.Deleted {
 		text := Leftover(item)

@@ -108,7 +108,8 @@ func (svc *Service) overdueDisks(inv *inventory.Inventory, disks []health.Disk, 
 		own := slices.IndexFunc(d.Tasks, func(t inventory.Task) bool { return t.Share.Appliance == svc.Me })
 		hints = hints.Append(svc.forAwayPlace(inv, d.Tasks[max(own, 0)])...)
 		c := apiview.Condition(warncode.DiskOverdue, phrase.Sprintf("%s:%s", holder, d.Pool), hints,
-			"disk %s %s, and may be away for only %s; %s.", phrase.Place(holder, d.Pool), history, input.SecondsText(int64(d.Allowed/time.Second)), action)
+			"disk %s %s, and may be away for only %s; %s.",
+			phrase.Place(holder, d.Pool), history, input.SecondsText(int64(d.Allowed/time.Second)), action)
 		c.CanWait = true
 		c.Scope.Appliances = []string{holder}
 		for _, t := range d.Tasks {

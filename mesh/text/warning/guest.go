@@ -35,7 +35,8 @@ func unavailableGuest(g hosting.Guest) control.Condition {
 			"the vault of guest %s in %s cannot be used: %s.", g.Name, g.Directory, shell.Plain(g.Problem.Error()))
 	}
 	end = hint.GuestEnd.For(g.Name).AsLastResort()
-	hostAgain := hint.VaultHost.For(g.Directory).With("--quota", input.SizeText(g.QuotaBytes)).With("--min-keep", input.SecondsText(int64(g.MinKeep.Seconds()))).Intro("if the disk was replaced")
+	hostAgain := hint.VaultHost.For(g.Directory).With("--quota", input.SizeText(g.QuotaBytes)).
+		With("--min-keep", input.SecondsText(int64(g.MinKeep.Seconds()))).Intro("if the disk was replaced")
 	return apiview.Condition(warncode.GuestUnavailable, phrase.Of(g.Name), hint.List{hint.Shell("sudo mount -a"), hostAgain, end},
 		"the vault of guest %s is not in %s; its disk may not be mounted.", g.Name, g.Directory)
 }

@@ -81,7 +81,8 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject), hint.List{at.acknowledge(a.Snapshot)},
 			counted+", and have since been rolled back. The "+pinned, a.Lost, a.Files, at.name, phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	case shown.Scrambled > 0:
-		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject), hint.Given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
+		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject),
+			hint.Given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
 			ransomwarePrefix+counted+", and at least %d are now unreadable. The "+pinned,
 			a.Lost, a.Files, at.name, min(shown.Scrambled, a.Lost), phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	default:
@@ -203,7 +204,8 @@ func (svc *Service) acknowledgeLatest(at alarmPlace) hint.Hint {
 }
 
 func (svc *Service) routineHint(holder, source certs.ID, share string) hint.Hint {
-	return svc.View.On(holder, hint.Acknowledge.For(share).With("--from", svc.Peers.NameOf(source)).Switch("--routine").Remark("if this is normal for it"))
+	return svc.View.On(holder,
+		hint.Acknowledge.For(share).With("--from", svc.Peers.NameOf(source)).Switch("--routine").Remark("if this is normal for it"))
 }
 
 // tracesOf returns where the change of an alarm happened, if this appliance has looked, and the command that rolls back only

@@ -40,7 +40,8 @@ func (svc *Service) scopeDiverged(list []control.Condition, shares []unsafeShare
 	nodes := nodesOf(shares)
 	for _, share := range shares {
 		end := svc.View.Adviser.EndDivergence(share.Protection, nodes...)
-		list[share.condition].Scope.CommonHints = append(hint.List{hint.Status.Switch("--check").Remark("shows how to list the changed files")}, end...)
+		list[share.condition].Scope.CommonHints = append(hint.List{hint.Status.Switch("--check").Remark("shows how to list the changed files")},
+			end...)
 	}
 }
 

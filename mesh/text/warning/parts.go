@@ -49,7 +49,8 @@ func (svc *Service) unsentParts(inv *inventory.Inventory, shares []health.Protec
 			level = control.Note
 			fix = hint.TaskEnable.For(part.Disabled)
 		}
-		c := apiview.ConditionAt(level, warncode.ReplicaIncomplete, phrase.Sprintf("%s of %s", part.Path, svc.replicaSubject(t.Route())), hint.List{fix},
+		c := apiview.ConditionAt(level, warncode.ReplicaIncomplete, phrase.Sprintf("%s of %s", part.Path, svc.replicaSubject(t.Route())),
+			hint.List{fix},
 			"the copy of %s on %s does not count: no task sends it the nested subvolume %s.", t.ShareName, phrase.Place(target, t.TargetPool), part.Path)
 		c.CanWait = true // a relay may be about to add the task
 		c.Scope = svc.replicaScope(c.Code, t.Route(), t.ShareName, "lack nested subvolumes")

@@ -137,7 +137,8 @@ func quotaCondition(pool, path string, health btrfs.QuotaHealth) control.Conditi
 		level = control.Degraded
 	}
 	rescan, lasting := pools.QuotaHints(path)
-	return apiview.ConditionAt(level, warncode.PoolQuotasInconsistent, phrase.Of(pool), hint.List{rescan, lasting}, "%s.", pools.QuotaProblem(pool, health))
+	return apiview.ConditionAt(level, warncode.PoolQuotasInconsistent, phrase.Of(pool), hint.List{rescan, lasting},
+		"%s.", pools.QuotaProblem(pool, health))
 }
 
 // spaceConditions reports low space, a paused balance and mixed RAID profiles in a writable

@@ -99,7 +99,8 @@ func stops(c control.Condition, t control.Task) bool {
 	if t.State == control.StateRefused || t.Progress != nil {
 		return false // it has a different problem, or is running
 	}
-	targetUnavailable := slices.Contains([]string{warncode.ApplianceOffline, warncode.ApplianceUnreachable, warncode.ApplianceIncompatible}, c.Code) && c.Subject == t.Target
+	targetUnavailable := slices.Contains([]string{warncode.ApplianceOffline, warncode.ApplianceUnreachable, warncode.ApplianceIncompatible},
+		c.Code) && c.Subject == t.Target
 	return c.Code == warncode.ServiceOff || targetUnavailable || c.Code == warncode.PoolGone && c.Subject == t.Pool
 }
 

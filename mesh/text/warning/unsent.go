@@ -22,7 +22,8 @@ func (svc *Service) uniqueWorkNotes(tree *sharetree.Tree) (notes []control.Condi
 				hint.SnapshotUnpin.For(t.Name, snapshot).Remark("once you have restored it"),
 			}
 			note := apiview.Condition(warncode.SnapshotUnsentWork, phrase.Sprintf("%s:%s %s", t.PoolName, t.ShareName, snapshot), hints,
-				"snapshot %s of %s may have work that a failback or failover left out. It is kept until you unpin it.", phrase.Snapshot(snapshot), t.ShareName)
+				"snapshot %s of %s may have work that a failback or failover left out. It is kept until you unpin it.",
+				phrase.Snapshot(snapshot), t.ShareName)
 			note.Scope = noteScope(note.Code, t.ShareName, "pinned snapshots may have work that a failback or failover left out")
 			if !slices.ContainsFunc(notes, func(c control.Condition) bool { return c.Subject == note.Subject }) { // tasks share snapshots
 				notes = append(notes, note)
