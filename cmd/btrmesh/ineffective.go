@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 )
 
@@ -128,11 +129,11 @@ func (s *session) typedValues(f cli.Flag) (values []string) {
 func (s *session) warnOfResponse(response any) error {
 	switch r := response.(type) {
 	case control.PolicyChange:
-		return s.warnOnce(r.Caveats)
+		return s.warnOnce(phrase.Strings(r.Caveats))
 	case control.TaskChange:
-		return s.warnOnce(r.Caveats)
+		return s.warnOnce(phrase.Strings(r.Caveats))
 	case control.Protected:
-		return s.warnOnce(r.Caveats)
+		return s.warnOnce(phrase.Strings(r.Caveats))
 	}
 	return nil
 }

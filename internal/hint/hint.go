@@ -31,8 +31,11 @@ func (h Hint) Sentence() phrase.Text {
 	if len(h.Commands) == 0 {
 		return h.Lead
 	}
-	return phrase.Option(h.String(), h.Lead.String())
+	return h.Clause(h.Lead.String())
 }
+
+// Clause is like Sentence, with other words for a page.
+func (h Hint) Clause(description string) phrase.Text { return phrase.Option(h.String(), description) }
 
 // IsZero reports whether h is no hint.
 func (h Hint) IsZero() bool { return len(h.Commands) == 0 && h.Lead == "" }

@@ -17,6 +17,20 @@ type worded interface {
 	Phrase() Text
 }
 
+// Wrap returns an error that matches err, and whose Cause is the formatted sentence with its terms.
+func Wrap(err error, format string, args ...any) error {
+	return wrappedError{err, Sprintf(format, args...)}
+}
+
+type wrappedError struct {
+	err  error
+	text Text
+}
+
+func (e wrappedError) Error() string { return e.text.String() }
+func (e wrappedError) Unwrap() error { return e.err }
+func (e wrappedError) Phrase() Text  { return e.text }
+
 // Cause returns the text of an error without the jargon of Go's libraries.
 func Cause(err error) Text {
 	if w, isWorded := err.(worded); isWorded { //nolint:errorlint // a wrapper has more to say

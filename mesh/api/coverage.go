@@ -82,7 +82,7 @@ func (a *API) withMounts(ctx context.Context, o control.Operation, shares ...str
 }
 
 // wrongMountsOf is like checkMounts for a restored path that is a whole share, and joins both results.
-func (a *API) wrongMountsOf(ctx context.Context, restored string) []string {
+func (a *API) wrongMountsOf(ctx context.Context, restored string) []phrase.Text {
 	for _, pool := range a.Engine.Pools.List() {
 		if pool.Path != path.Dir(restored) {
 			continue
@@ -91,7 +91,11 @@ func (a *API) wrongMountsOf(ctx context.Context, restored string) []string {
 		warnings, hints := a.describeMounts(ctx, []string{share}, func(f coverage.Finding) bool {
 			return f.Share.Address() == share && f.Kind != coverage.MountInside // see mountsBelow
 		})
-		return append(warnings, hints.Strings()...)
+		sentences := phrase.Each(warnings)
+		for _, h := range hints {
+			sentences = append(sentences, h.Sentence())
+		}
+		return sentences
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (a *API) restoreFile(
 		return b.Restore(ctx, req, func(r fileapi.FileRestore) error {
 			r.Warnings = slices.Concat(r.Warnings, phrase.Each(a.mountsBelow(shell.UnescapePath(r.To))))
 			if r.Done {
-				r.Warnings = append(r.Warnings, phrase.Each(a.wrongMountsOf(ctx, shell.UnescapePath(r.To)))...)
+				r.Warnings = append(r.Warnings, a.wrongMountsOf(ctx, shell.UnescapePath(r.To))...)
 				a.Log.Info("file restored", "to", r.To, "snapshot", r.Snapshot, "from", r.Locations, "warnings", r.Warnings)
 			}
 			return send(r)

@@ -27,7 +27,7 @@ const maxIgnoreCounting = 10 * time.Second
 // ignorePreview is the effect of one list of patterns. The zero value means that there is nothing to show.
 type ignorePreview struct {
 	files   *control.IgnoredFiles
-	caveats []string
+	caveats []phrase.Text
 	bytes   map[btrfs.UUID]int64 // left out of each subvolume
 }
 
@@ -54,7 +54,7 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 			a.Log.Info("ignored files not fully counted", "share", t.Share, "err", err)
 			p.files.Incomplete = true
 		} else if counted.Files > 0 && counted.KeptFiles == 0 {
-			p.caveats = append(p.caveats, "the patterns leave out every file of "+t.Share)
+			p.caveats = append(p.caveats, phrase.Sprintf("the patterns leave out every file of %s", t.Share))
 		}
 		p.bytes[t.ShareUUID] = counted.Bytes
 		all = append(all, countedSubvolume{counted, t.PoolName})
@@ -69,9 +69,9 @@ func (a *API) previewIgnored(ctx context.Context, tasks ...state.Task) ignorePre
 	for i, pattern := range patterns {
 		p.files.Rules = append(p.files.Rules, ruleOf(pattern, i, all))
 	}
-	p.caveats = append(p.caveats, rootCaveats(patterns, all)...)
+	p.caveats = append(p.caveats, phrase.Each(rootCaveats(patterns, all))...)
 	if !p.files.Incomplete {
-		p.caveats = append(p.caveats, idleCaveats(p.files.Rules, all)...)
+		p.caveats = append(p.caveats, phrase.Each(idleCaveats(p.files.Rules, all))...)
 	}
 	if tasks[0].IgnoreCaches {
 		p.files.Rules = append(p.files.Rules, ruleOf("", ignore.None, all))
@@ -136,7 +136,7 @@ func (a *API) appliedIgnoreCaveats(ctx context.Context, c manifest.Change, dry b
 	for len(affected) > 0 { // exceptions have their own patterns
 		filter := affected[0].Filter()
 		hasFilter := func(t state.Task) bool { return t.Filter() == filter }
-		caveats = append(caveats, phrase.Each(a.previewIgnored(ctx, seq.Filter(affected, hasFilter)...).caveats)...)
+		caveats = append(caveats, a.previewIgnored(ctx, seq.Filter(affected, hasFilter)...).caveats...)
 		affected = slices.DeleteFunc(affected, hasFilter)
 	}
 	return caveats

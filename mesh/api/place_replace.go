@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
@@ -42,6 +41,6 @@ func (a *API) ReplacePlace(ctx context.Context, old, successor string, dry contr
 	}
 	return control.Protected{
 		PolicyChange: control.PolicyChange{Placed: a.showPlaced(swapped.Placed)},
-		Vaults:       vaults, OtherTasks: swapped.OtherTasks, OtherCopies: phrase.Each(disks.others),
+		Vaults:       vaults, OtherTasks: swapped.OtherTasks, OtherCopies: disks.others,
 	}, nil
 }

@@ -146,7 +146,7 @@ func (a *API) AddPolicy(ctx context.Context, req control.SetPolicy) (control.Pol
 		return control.PolicyChange{}, err
 	}
 	shown := a.showPolicyChange(ctx, change, req.Set, req.Would("add policy %s", change.Name))
-	shown.Caveats = phrase.Strings(append(bound, phrase.Each(shown.Caveats)...))
+	shown.Caveats = append(bound, shown.Caveats...)
 	return shown, nil
 }
 
@@ -169,7 +169,7 @@ func (a *API) EditPolicy(ctx context.Context, req control.SetPolicy) (control.Po
 		would = req.Would("leave policy %s as it is", change.Name)
 	}
 	shown := a.showPolicyChange(ctx, change, req.Set, would)
-	shown.Caveats = phrase.Strings(append(bound, phrase.Each(shown.Caveats)...))
+	shown.Caveats = append(bound, shown.Caveats...)
 	return shown, nil
 }
 
@@ -196,7 +196,7 @@ func (a *API) AddRecursive(ctx context.Context, req control.AddTask) (control.Po
 		return control.PolicyChange{}, err
 	}
 	if req.Pool != "" && targetPool != "" && req.Pool != targetPool {
-		change.Caveats = append(change.Caveats, "two target pools were given, and only "+req.Pool+" is used")
+		change.Caveats = append(change.Caveats, phrase.Sprintf("two target pools were given, and only %s is used", req.Pool))
 	}
 	return change, nil
 }

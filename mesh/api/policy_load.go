@@ -1,10 +1,10 @@
 package api
 
 import (
-	"fmt"
 	"math"
 
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
@@ -19,7 +19,7 @@ func (a *API) addLoads(shown *control.PolicyChange, c policy.Change) {
 		load := a.loadOf(d, c.Settings)
 		shown.Loads = append(shown.Loads, load)
 		if vault, isVault := model.VaultOf(d.Place.Pool); isVault && load.TooSmall {
-			shown.Caveats = append(shown.Caveats, fmt.Sprintf(
+			shown.Caveats = append(shown.Caveats, phrase.Sprintf(
 				"vault %s is too small for about %s, unless the data compresses well. Give it more room, or leave out some shares",
 				vault, quantity.IEC.Size(load.EstimateBytes)))
 		}

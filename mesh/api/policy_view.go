@@ -55,7 +55,7 @@ func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Pa
 	leftOut := a.previewIgnoredBy(ctx, &c, set)
 	shown := control.PolicyChange{
 		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Placed: a.showPlaced(c.Placed),
-		Archived: c.Archived, Plan: dryRun, Caveats: phrase.Strings(append(unmetWarnings(c), phrase.Each(leftOut.caveats)...)),
+		Archived: c.Archived, Plan: dryRun, Caveats: append(unmetWarnings(c), leftOut.caveats...),
 		Ignored: leftOut.files, History: a.svc.View.History(c.Loss),
 	}
 	a.addLoads(&shown, c)

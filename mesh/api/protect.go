@@ -71,7 +71,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	shown := control.Protected{
 		PolicyChange: a.showProtected(ctx, done, req.Set), Created: done.Created, OfCopies: done.OfCopies, Vaults: vaults,
 	}
-	shown.Caveats = phrase.Strings(append(bound, phrase.Each(shown.Caveats)...))
+	shown.Caveats = append(bound, shown.Caveats...)
 	for _, t := range done.Unmet.OtherTasks {
 		shown.OtherTasks = append(shown.OtherTasks, t.Name)
 	}
@@ -85,7 +85,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	for _, v := range a.blockingPools() {
 		shown.Uncopied = append(shown.Uncopied, phrase.Sprintf("%s%s", v.Problem, hint.Status.After("; for the next step: ")))
 	}
-	shown.OtherCopies = slices.Concat(phrase.Each(disks.others), asSentences(sameNames))
+	shown.OtherCopies = slices.Concat(disks.others, asSentences(sameNames))
 	hasOtherHistory := func(d policy.Deviation) bool { return d.KeepTarget != done.Settings.KeepTarget }
 	if (!done.OfCopies || done.Created) && !slices.ContainsFunc(done.Deviations, hasOtherHistory) {
 		shown.HistorySeconds = a.historySeconds(done.Settings)

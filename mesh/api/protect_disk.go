@@ -34,7 +34,7 @@ type diskTargets struct {
 	moves   []control.AddVault // of missing vaults to their copies
 	planned []string           // the pools of the new ones
 	rooms   map[string]*int64  // the bytes that each of those can take; nil if unknown
-	others  []string           // see control.Protected.OtherCopies
+	others  []phrase.Text      // see control.Protected.OtherCopies
 }
 
 // resolveDisks finds the pool or vault on each disk, or plans a vault for it.
@@ -68,12 +68,12 @@ func (a *API) resolveDisks(ctx context.Context, paths []string) (diskTargets, er
 		case disk.isCopy:
 			found.moves = append(found.moves, vault)
 			found.others = append(found.others,
-				fmt.Sprintf("%s is a copy of vault %s, which continues there, and counts once it has been checked", vault.Location, vault.Name))
+				phrase.Sprintf("%s is a copy of vault %s, which continues there, and counts once it has been checked", vault.Location, vault.Name))
 		case vault.Name != "":
 			found.vaults = append(found.vaults, vault)
 		}
 		found.targets = append(found.targets, state.PolicyTarget{Appliance: a.Me, Pool: pool})
-		found.others = append(found.others, phrase.Strings(a.otherCopies(ctx, disk))...)
+		found.others = append(found.others, a.otherCopies(ctx, disk)...)
 	}
 	return found, nil
 }
@@ -196,7 +196,7 @@ func (a *API) freeVaultDirectory(disk namedDisk) string {
 func (a *API) otherCopies(ctx context.Context, disk namedDisk) (sentences []phrase.Text) {
 	for _, v := range disk.foreignVaults() {
 		sentences = append(sentences, phrase.Sprintf("%s holds a vault that this appliance does not know, which stays as it is; %s",
-			v.Dir, step.RecoverFrom(v.Dir).Intro("to get its shares back")))
+			v.Dir, step.RecoverFrom(v.Dir).Intro("to get its shares back").Clause("a recovery from it returns its shares")))
 	}
 	if disk.contents.Pool == nil {
 		return sentences

@@ -78,7 +78,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	}
 	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
 	change.History = a.svc.View.History(edited.Loss)
-	change.Caveats = phrase.Strings(append(unmetByTask(t, patch.Apply(control.TaskSettings{})), bound...))
+	change.Caveats = append(unmetByTask(t, patch.Apply(control.TaskSettings{})), bound...)
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
 		change.Plan.Facts = editFacts(edited, change.History.Pruning())

@@ -44,7 +44,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	change.Caveats = phrase.Strings(append(bound, phrase.Each(change.Caveats)...))
+	change.Caveats = append(bound, change.Caveats...)
 	return a.withPlaced(change, placed, ends.Target.Name), nil
 }
 
@@ -82,11 +82,11 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 	}
 	if req.DryRun {
 		would := a.previewTask(added, ends)
-		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: phrase.Strings(caveats)}, added.Task), nil
+		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), nil
 	}
 	change := control.TaskChange{
 		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: phrase.Each(added.Warnings), Resumed: added.Resumed,
-		Caveats: phrase.Strings(caveats),
+		Caveats: caveats,
 	}
 	for _, part := range added.Parts {
 		change.Nested = append(change.Nested, a.svc.View.Task(part))

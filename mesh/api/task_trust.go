@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
@@ -42,7 +43,8 @@ func (a *API) withPlaced(change control.TaskChange, placed []policy.Placed, targ
 		shares = append(shares, p.Share.Name)
 	}
 	change.Placed = a.showPlaced(placed)
-	change.Caveats = append(change.Caveats, fmt.Sprintf("policies trust an appliance that you name, so %s also gets %s. To prevent that: %s",
-		target, btrfs.Some(shares), hint.ApplianceTrust.For(target).Switch("--undo")))
+	undo := hint.ApplianceTrust.For(target).Switch("--undo").Intro("To prevent that").Clause("To prevent that, withdraw the trust on its page")
+	change.Caveats = append(change.Caveats,
+		phrase.Sprintf("policies trust an appliance that you name, so %s also gets %s. %s", target, btrfs.Some(shares), undo))
 	return change
 }

@@ -116,7 +116,7 @@ func (s *Server) ignoreOwnerOf(ctx context.Context, t control.Task) (ignoreOwner
 	if err != nil {
 		return ignoreOwner{}, err
 	}
-	describe := func(files *control.IgnoredFiles, caveats []string) []control.Fact {
+	describe := func(files *control.IgnoredFiles, caveats []phrase.Text) []control.Fact {
 		return append(say.IgnoredFiles(files, s.locale().Amount), say.Warnings(caveats)...)
 	}
 	for _, p := range policies {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"btrmesh/files/ondisk"
 	"btrmesh/internal/hint"
@@ -238,7 +237,11 @@ func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control
 	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || len(p.Grants) > 0 || req.Scope.Disk != "":
 		return p, err
 	case len(p.Gaps) > 0:
-		e := problem.Errorf(problem.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings.Strings(), "; "))
+		var reasons []phrase.Text
+		for _, warning := range p.Warnings {
+			reasons = append(reasons, warning.Lead)
+		}
+		e := problem.Errorf(problem.CodeRestoreIncomplete, "nothing to recover was found, but %s.", phrase.Join(reasons, "; "))
 		for _, gap := range p.Gaps {
 			if !gap.Hint.IsZero() {
 				e = e.Hint(gap.Hint)

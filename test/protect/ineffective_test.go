@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -15,7 +16,7 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 		want := func(text string, req control.SetPolicy) {
 			a.T.Helper()
 			req.DryRun = true
-			got := strings.Join(a.MustProtect(req).Caveats, "\n")
+			got := phrase.Join(a.MustProtect(req).Caveats, "\n").String()
 			if !strings.Contains(got, text) || (got == "") != (text == "") {
 				a.T.Errorf("the warnings are %q, want %q", got, text)
 			}
@@ -27,7 +28,7 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 		a.Set("docs-nas-b", `{"every_seconds":900}`)
 		edited, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "everything", Set: task.Patch{EverySeconds: new(int64(300))}})
 		a.Check(err)
-		wantWords(t, strings.Join(edited.Caveats, "\n"), "keep their own settings", "docs-nas-b")
+		wantWords(t, phrase.Join(edited.Caveats, "\n").String(), "keep their own settings", "docs-nas-b")
 		want("", control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(300))}})
 		if got := a.Shown("docs-nas-b").EverySeconds; got != 300 {
 			t.Errorf("docs still runs every %d seconds", got)
@@ -50,7 +51,7 @@ func TestProtect_NamesIneffectiveParts(t *testing.T) {
 func TestEditTask_WarnsIfItIsArchived(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.MustProtect(control.SetPolicy{Exclude: []string{"docs"}})
-		if got := a.Set("docs-nas-b", `{"keep_target":"last=900"}`).Caveats; !strings.Contains(strings.Join(got, "\n"), "is archived") {
+		if got := a.Set("docs-nas-b", `{"keep_target":"last=900"}`).Caveats; !phrase.Join(got, "\n").Mentions("is archived") {
 			a.T.Errorf("the warnings are %q", got)
 		}
 	})
@@ -75,6 +76,6 @@ func TestProtect_NamesAnotherPolicyThatExcludesTheShare(t *testing.T) {
 		a.MustEditPolicy(control.SetPolicy{Exclude: []string{"docs"}})
 		change, err := a.Protect(a.Ctx(), control.Protect{Names: []string{"docs"}})
 		a.Check(err)
-		wantWords(t, strings.Join(change.Caveats, "\n"), "use --policy everything")
+		wantWords(t, phrase.Join(change.Caveats, "\n").String(), "use --policy everything")
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -115,7 +116,7 @@ func TestIgnore_PreviewSaysThatOlderCopiesExpire(t *testing.T) {
 		for pattern, want := range map[string]bool{"one": true, "absent": false} {
 			would, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Set: task.Patch{Ignore: &pattern}, Dry: control.Dry{DryRun: true}})
 			a.Check(err)
-			if strings.Contains(strings.Join(would.Caveats, "\n"), "expire") != want {
+			if phrase.Join(would.Caveats, "\n").Mentions("expire") != want {
 				t.Errorf("the preview of %s warns %q", pattern, would.Caveats)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
-	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
@@ -252,6 +251,9 @@ func countShares(n int) string {
 // withHintsAsFacts makes Reason include the hints of a problem.
 func withHintsAsFacts(trouble error) error {
 	e := *problem.AsError(trouble)
-	e.Facts = slices.Concat(e.Facts, phrase.Each(e.Hints.Strings()))
+	e.Facts = slices.Clone(e.Facts)
+	for _, h := range e.Hints {
+		e.Facts = append(e.Facts, h.Sentence())
+	}
 	return &e
 }

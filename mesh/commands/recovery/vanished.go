@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/revert"
@@ -117,8 +118,9 @@ func (svc *Service) findVanished(ctx context.Context, pool *pools.Pool, t state.
 	switch {
 	case s.vacant:
 	case t.Pool != pool.UUID || found.Record.OnFormerDisk:
-		s.problem = fmt.Errorf("%w. If you have copied the share there, run %s. Otherwise %s",
-			errNameTaken, step.AdoptCopies(pool.Name), makeRoom(found.Subvolume))
+		adopt := phrase.Option("run "+step.AdoptCopies(pool.Name).String(), "continue the copied shares instead")
+		s.problem = phrase.Wrap(errNameTaken, "%s. If you have copied the share there, %s. Otherwise %s",
+			errNameTaken, adopt, makeRoom(found.Subvolume))
 	default:
 		s.problem = nameTaken(found.Subvolume)
 	}

@@ -103,7 +103,7 @@ type PolicyChange struct {
 	Plan      *Plan       `json:"plan,omitempty"`
 
 	// Caveats say where the request does something else than its author may expect. They need no confirmation.
-	Caveats []string `json:"caveats,omitempty"`
+	Caveats []phrase.Text `json:"caveats,omitempty"`
 
 	Loads   []PlaceLoad   `json:"loads,omitempty"`
 	Ignored *IgnoredFiles `json:"ignored,omitempty"`

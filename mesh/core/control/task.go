@@ -198,7 +198,7 @@ type TaskChange struct {
 	// Warnings list parts of the share that the replica will not reproduce exactly.
 	Warnings []phrase.Text `json:"warnings,omitempty"`
 
-	Caveats []string      `json:"caveats,omitempty"` // as in PolicyChange
+	Caveats []phrase.Text `json:"caveats,omitempty"` // as in PolicyChange
 	Ignored *IgnoredFiles `json:"ignored,omitempty"`
 
 	History *HistoryChange `json:"history,omitempty"` // of an edit

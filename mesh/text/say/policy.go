@@ -46,9 +46,9 @@ func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 }
 
 // Warnings makes a fact of each warning.
-func Warnings(warnings []string) (facts []control.Fact) {
+func Warnings(warnings []phrase.Text) (facts []control.Fact) {
 	for _, warning := range warnings {
-		facts = append(facts, control.Fact{Name: "warning", Text: phrase.Of(warning)})
+		facts = append(facts, control.Fact{Name: "warning", Text: warning})
 	}
 	return facts
 }
