@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -15,8 +14,7 @@ import (
 type view struct {
 	path, name, tab string // URL pattern, template and navigation tab
 	data            func(*Server, *http.Request) (any, error)
-	live            bool   // it is cheap enough to render again after every event
-	action          string // instead of a template, the page is the form of this action
+	live            bool // it is cheap enough to render again after every event
 }
 
 // jobsPath is a page that shows only the jobs. It supplies the updates of pages that are not live.
@@ -29,7 +27,6 @@ var views = []view{
 	{path: "/policies", name: "policies", tab: "/policies", data: (*Server).policies, live: true},
 	{path: "/policies/{policy}", name: "policy", tab: "/policies", data: (*Server).policy, live: true},
 	{path: "/send", name: "send", tab: "/send", data: (*Server).tasks, live: true},
-	{path: "/tasks/new", tab: "/send", action: "add"},
 	{path: "/tasks/{task}", name: "task", tab: "/send", data: (*Server).task, live: true},
 	{path: "/tasks/{task}/runs/{run}", name: "run", tab: "/send", data: (*Server).run, live: true},
 	{path: "/tasks/{task}/conflicts", name: "conflicts", tab: "/send", data: (*Server).conflicts},
@@ -68,9 +65,6 @@ var viewParams = []string{"share", "path", "at", "deleted", "changed", "show", "
 
 // url returns the page to go back to after the action that r requests.
 func (v view) url(r *http.Request) string {
-	if v.action != "" {
-		return v.tab
-	}
 	query := r.URL.Query()
 	maps.DeleteFunc(query, func(name string, _ []string) bool { return !slices.Contains(viewParams, name) })
 	return withQuery(r.URL.EscapedPath(), query)
@@ -84,7 +78,7 @@ func (s *Server) show(w http.ResponseWriter, r *http.Request, v view) {
 	}
 	ctx, silences := problem.WithSilences(r.Context())
 	r = r.WithContext(ctx)
-	if action := cmp.Or(r.FormValue("do"), v.action); action != "" || r.Method == http.MethodPost {
+	if action := r.FormValue("do"); action != "" || r.Method == http.MethodPost {
 		s.act(w, r, v, action)
 		return
 	}

@@ -103,7 +103,7 @@ func TestJourney_DoubleClick(t *testing.T) {
 	a.run(t, "alert", "add", "webhook", "--file", address)
 	owner := openBrowser(t, a)
 
-	owner.open("/tasks/new?share=tank:documents&to=nas-b:tank")
+	owner.open("/send?do=add&share=tank:documents&to=nas-b:tank")
 	owner.doubleClick("Add replication task")
 	owner.waitFor(`location.pathname.endsWith("/tasks/documents-nas-b")`)
 

@@ -26,7 +26,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	right.waitForText("nas-a")
 	left.waitForText("used by nas-b") // arrives as a live update
 
-	left.open("/tasks/new")
+	left.open("/send?do=add")
 	left.waitForText("tank,")
 	left.fill("Interval", "30")
 	left.press("Add replication task")
@@ -60,7 +60,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.open("/send")
 	left.press("photos-nas-b on")
 	left.waitFor(switchedOff)
-	left.open("/tasks/new")
+	left.open("/send?do=add")
 	left.press("Add replication task")
 	left.waitForText("On nas-b")
 

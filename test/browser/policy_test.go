@@ -93,7 +93,7 @@ func (l lab) apply() {
 
 	l.a.share(l.t, "home")
 	l.a.share(l.t, "home/inner")
-	page.open("/tasks/new?share=tank:home")
+	page.open("/send?do=add&share=tank:home")
 	page.toggle("Include nested subvolumes")
 	page.submit("Add replication task")
 	page.click("Change settings…")

@@ -17,7 +17,7 @@ func (l lab) addTask() {
 	l.a.write(l.t, "photos/note", "oldest")
 	l.a.write(l.t, "photos/trip/"+oddName, photo)
 	page := l.left
-	page.open("/tasks/new?share=tank:deleted")
+	page.open("/send?do=add&share=tank:deleted")
 	page.wantValue("Share", "tank:deleted") // not replaced by the first share
 	page.set("Share", "tank:photos")
 	page.set("Interval", "1h30m")

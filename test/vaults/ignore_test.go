@@ -144,7 +144,7 @@ func TestIgnore_AppliesToATaskFromTheWebForm(t *testing.T) {
 		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Shares: []string{"photos"}})
 		a.Check(err)
 		a.NewShare("work", map[string]string{"letter": "good", "setup.iso": "ignored"})
-		a.Browse().Does("/tasks/new", "add", url.Values{"share": {"tank:work"}, "to": {"nas-a:vault/usb"}, "ignore": {"*.iso"}})
+		a.Browse().Does("/send", "add", url.Values{"share": {"tank:work"}, "to": {"nas-a:vault/usb"}, "ignore": {"*.iso"}})
 		a.WantSynced()
 
 		a.ReplaceDisk()

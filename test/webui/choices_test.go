@@ -172,7 +172,7 @@ func TestWeb_DecisionsApplyWhatTheirLinksPropose(t *testing.T) {
 				a.T.Errorf("the task has %+v (%v)", got.TaskSettings, err)
 			}
 		}
-		decide("/tasks/new?share=tank:photos&to=nas-a:vault/usb&ask=share&ask=to&every=2h&ask=every&ignore=*.iso&ask=ignore",
+		decide("/send?do=add&share=tank:photos&to=nas-a:vault/usb&ask=share&ask=to&every=2h&ask=every&ignore=*.iso&ask=ignore",
 			"share", "to", "every", "ignore")
 		wantTask("*.iso")
 		decide("/?do=edit&task=photos-usb&ignore=off&ask=ignore", "ignore")

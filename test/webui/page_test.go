@@ -52,7 +52,7 @@ func TestPages(t *testing.T) {
 		}{
 			"status": {a, "/"}, "send": {a, "/send"}, "task": {a, "/tasks/photos-nas-b"},
 			"run":     {a, "/tasks/photos-nas-b/runs/1"},
-			"new":     {a, "/tasks/new?share=tank:music&to=nas-b:tank&every=30"},
+			"new":     {a, "/send?do=add&share=tank:music&to=nas-b:tank&every=30"},
 			"receive": {b, "/receive"}, "replica": {b, "/receive/photos@nas-a"}, "appliances": {a, "/appliances"},
 			"pools": {b, "/pools"}, "receive-empty": {a, "/receive"}, "unknown": {a, "/tasks/none"},
 			"places": {a, "/places"}, "place": {a, "/places/nas-b"}, "replace": {a, "/places/nas-b/replace"}, "activity": {a, "/activity"},
@@ -184,15 +184,15 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 		time.Sleep(10 * time.Second)
 
 		form := url.Values{"share": {"tank:photos"}, "to": {"nas-b"}, "pool": {"tank"}, "every": {"30"}, "do": {"add"}}
-		if refused := left.Post("/tasks/new", form); refused.Code != http.StatusBadRequest ||
+		if refused := left.Post("/send?do=add", form); refused.Code != http.StatusBadRequest ||
 			!strings.Contains(refused.Body.String(), "the minimum is 60 s") {
 			f.T.Errorf("every 30 s: %d %s", refused.Code, meshtest.Text(t, refused.Body.String()))
 		}
-		if link := meshtest.Text(f.T, left.Get("/tasks/new?share=tank:photos").Body.String()); !strings.Contains(link, "starts at once") {
+		if link := meshtest.Text(f.T, left.Get("/send?do=add&share=tank:photos").Body.String()); !strings.Contains(link, "starts at once") {
 			f.T.Errorf("a link to replicate a share leads to %s", link)
 		}
 		form.Set("every", "300")
-		at := left.Does("/tasks/new", "add", form)
+		at := left.Does("/send", "add", form)
 		time.Sleep(10 * time.Second)
 		b.WantReplicaOf(a, "photos")
 		left.Does(at, "run", url.Values{"task": {"photos-nas-b"}})
@@ -294,7 +294,7 @@ func TestWeb_EscapesShareNames(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		for user, paths := range map[*meshtest.Browser][]string{
-			a.Browse(): {"/", "/send", "/tasks/evil", "/tasks/new", "/pools"},
+			a.Browse(): {"/", "/send", "/tasks/evil", "/send?do=add", "/pools"},
 			b.Browse(): {"/", "/receive", "/receive/" + url.PathEscape(evil+"@nas-a")},
 		} {
 			for _, path := range paths {

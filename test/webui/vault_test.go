@@ -101,7 +101,7 @@ func TestWeb_VaultIsNoPool(t *testing.T) {
 		if !seen["/vaults/usb/sheet"] {
 			a.T.Error("no page links to the sheet")
 		}
-		for _, form := range []string{"/tasks/new", "/policies?do=add-policy", "/?do=protect"} {
+		for _, form := range []string{"/send?do=add", "/policies?do=add-policy", "/?do=protect"} {
 			user.WantText(form, "usb (vault)")
 		}
 	})
@@ -168,12 +168,12 @@ func TestWeb_VaultOfAnotherMember(t *testing.T) {
 		a.NewShare("photos", map[string]string{"one": "good"})
 		a.Add("photos", b.Member, 300)
 		a.MustAddVault("usb")
-		a.Does("/tasks/new", "add", url.Values{"share": {"tank:photos"}, "to": {a.Name + ":vault/usb"}})
+		a.Does("/send", "add", url.Values{"share": {"tank:photos"}, "to": {a.Name + ":vault/usb"}})
 		time.Sleep(time.Minute)
 		for _, path := range []string{"/", "/places"} {
 			b.WantText(path, "usb of "+a.Name)
 		}
-		if form := b.Get("/tasks/new").Body.String(); strings.Contains(form, "vault/usb") {
+		if form := b.Get("/send?do=add").Body.String(); strings.Contains(form, "vault/usb") {
 			a.T.Errorf("%s offers the vault of %s: %s", b.Name, a.Name, meshtest.Text(a.T, form))
 		}
 	})

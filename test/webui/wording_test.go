@@ -59,7 +59,7 @@ func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 		wantPlain(a, "/policies", "2 shares with all copies")
 		wantPlain(a, "/settings", "2 shares with all copies")
 		wantPlain(a, "/pools", "cloud Up to date")
-		wantPlain(a, "/tasks/new")
+		wantPlain(a, "/send?do=add")
 		a.WantText("/places", "nas-a copies 2 shares to cloud.")
 		if verdict := a.Overview().Verdict; verdict.Text != "all 4 replicated shares are safe" {
 			a.T.Errorf("the API says %q", verdict.Text)
@@ -110,7 +110,7 @@ func TestWeb_ProposesHourlyCopiesForAVault(t *testing.T) {
 		a := f.Nodes[0].Browse()
 		a.NewShare("photos", map[string]string{"one": "good"})
 		a.MustAddVault("cloud")
-		for _, form := range []string{"/tasks/new", "/policies?do=add-policy", "/?do=protect"} {
+		for _, form := range []string{"/send?do=add", "/policies?do=add-policy", "/?do=protect"} {
 			a.WantText(form, `value="1 hour"`)
 		}
 		a.WantText("/?do=protect&every=5m", "Every hour is usual for a vault")

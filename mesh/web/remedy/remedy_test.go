@@ -44,7 +44,7 @@ func TestOf(t *testing.T) {
 			hint.TaskAdd.For("p/w").With("--to", "nas-a").With("--pool", "vault/v").WithFlags(caches).With("--ignore", "*.iso"),
 			Remedy{
 				Label: "Add a copy…", Subject: "p/w",
-				Path: "/tasks/new?share=p%2Fw&to=nas-a%3Avault%2Fv&ask=share&ask=to&ignore=%23+tagged+caches%0A%2A.iso&ask=ignore",
+				Path: "/send?do=add&share=p%2Fw&to=nas-a%3Avault%2Fv&ask=share&ask=to&ignore=%23+tagged+caches%0A%2A.iso&ask=ignore",
 			},
 		},
 		{edit.With("--when-full", "thin").Switch("--dry-run"), Remedy{

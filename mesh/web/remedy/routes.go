@@ -170,7 +170,7 @@ var routes = []route{
 	{hint.PolicyList, "See the policies", "/policies"},
 
 	{hint.TaskAdd.Switch("--local-only"), "Keep local snapshots…", "/send?do=add-local&share={1}&ask=share" + settings},
-	{hint.TaskAdd, "Add a copy…", "/tasks/new?share={1}&to={place}&ask=share&ask=to" + settings},
+	{hint.TaskAdd, "Add a copy…", "/send?do=add&share={1}&to={place}&ask=share&ask=to" + settings},
 	{hint.TaskArchive, "Archive the task…", "/?do=archive&task={1}"},
 	{hint.TaskCancel, "Cancel the run…", "/?do=cancel&task={1}"},
 	{hint.TaskConflicts, "See the conflicting files", "/tasks/{1}/conflicts"},
