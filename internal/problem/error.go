@@ -28,6 +28,7 @@ type Error struct {
 	Args  map[string]string `json:"args,omitempty"`
 
 	Retries []Retry `json:"retries,omitempty"`
+	Input   Input   `json:"-"` // empty unless Code leaves it open
 
 	added hint.List // the hints that the declaration of Code does not have
 }

@@ -148,7 +148,7 @@ func nameAmong(existing []state.AlertChannel, c state.AlertChannel) (name string
 		}
 	}
 	if taken[c.Name] {
-		return "", false, problem.Usage("another channel has that name.").Hint(hint.AlertList)
+		return "", false, problem.Usage("another channel has that name.").Blame(problem.InputName).Hint(hint.AlertList)
 	}
 	if len(existing) >= maxAdded {
 		return "", false, problem.Usage("at most %d channels can be added.", maxAdded).Hint(hint.AlertList)
@@ -211,9 +211,10 @@ func checkName(name string) error {
 	case name == "":
 		return nil
 	case len(name) > maxNameBytes, state.CheckTask(name) != nil, strings.HasPrefix(name, "-"):
-		return problem.Usage("a channel's name has up to %d characters from A-Z a-z 0-9 _ . - and does not start with -.", maxNameBytes)
+		return problem.Usage("a channel's name has up to %d characters from A-Z a-z 0-9 _ . - and does not start with -.", maxNameBytes).
+			Blame(problem.InputName)
 	case name == commandChannel, slices.Contains(Kinds(), name):
-		return problem.Usage("the name %s is reserved for the channel in the configuration file.", name)
+		return problem.Usage("the name %s is reserved for the channel in the configuration file.", name).Blame(problem.InputName)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func (s *Server) addChannel(*http.Request) (*form.Form, error) {
 		}
 	}
 	url := &form.Field{
-		Name: "url", Label: "URL", Kind: form.SecretField, Read: form.Into(&req.URL, form.Required),
+		Name: "url", Label: "URL", Kind: form.SecretField, Read: form.Into(&req.URL, form.Required), SurvivesError: true,
 		Help: "For ntfy, install its app, subscribe to a topic that nobody can guess, and give https://ntfy.sh/TOPIC. " +
 			"For the others, paste the URL that the service gives you. The URL is never shown again.",
 	}
@@ -51,7 +51,7 @@ func (s *Server) addMailChannel(*http.Request) (*form.Form, error) {
 		serverField,
 		&form.Field{
 			Name: "password", Label: "Password", Kind: form.SecretField, Help: "It is never shown again.",
-			Read: form.Into(&req.Password, form.Verbatim),
+			Read: form.Into(&req.Password, form.Verbatim), SurvivesError: true,
 		},
 		&form.Field{
 			Name: "sender", Label: "Sender", Advanced: true, Help: "By default, the first recipient.",

@@ -22,6 +22,13 @@ const maxClockSkew = 15 * time.Minute
 
 var errTooShort = errors.New("the file is too short")
 
+// These classes tell which of the user's settings the server has rejected.
+var (
+	ErrNoBucket  = fmt.Errorf("%w", backend.ErrUnavailable)
+	ErrAccessKey = fmt.Errorf("%w", backend.ErrDenied)
+	ErrSecretKey = fmt.Errorf("%w", backend.ErrDenied)
+)
+
 // failure is a failed request. It wraps only its class, so that a lost connection never looks like a short file.
 type failure struct {
 	class       error // an error of package backend, fs.ErrNotExist or io.ErrUnexpectedEOF
@@ -116,7 +123,7 @@ func (b *Bucket) explainReply(reply minio.ErrorResponse, serverTime time.Time) *
 	case is("NoSuchKey", "NoSuchVersion"):
 		return failf(fs.ErrNotExist, "the file does not exist")
 	case is("NoSuchBucket"):
-		return failf(backend.ErrUnavailable, "the bucket %s does not exist at %s", bucket, host)
+		return failf(ErrNoBucket, "the bucket %s does not exist at %s", bucket, host)
 	case isOverQuota(reply):
 		return failf(backend.ErrFull, "the bucket %s is full or over its quota", bucket)
 	case reply.StatusCode == http.StatusRequestEntityTooLarge:
@@ -128,9 +135,9 @@ func (b *Bucket) explainReply(reply minio.ErrorResponse, serverTime time.Time) *
 	case is("ExpiredToken", "TokenRefreshRequired"):
 		return failf(backend.ErrDenied, "the credentials for %s have expired", host)
 	case is("InvalidAccessKeyId"):
-		return failf(backend.ErrDenied, "%s does not know the access key", host)
+		return failf(ErrAccessKey, "%s does not know the access key", host)
 	case is("SignatureDoesNotMatch", "InvalidToken", "InvalidTokenId"):
-		return failf(backend.ErrDenied, "%s does not accept the secret key or the session token", host)
+		return failf(ErrSecretKey, "%s does not accept the secret key or the session token", host)
 	case isWrongRegion && isIdentifier(reply.Region):
 		return failf(backend.ErrUnavailable, "the bucket %s is in region %s; use that region's host, and set AWS_DEFAULT_REGION to it",
 			bucket, b.credentials.redact(reply.Region))

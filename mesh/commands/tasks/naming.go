@@ -43,8 +43,10 @@ func (svc *Service) nameTask(tx *state.Tx, all []state.Task, nt *newTask) error 
 		case there && nt.Task.Name == "" && t.Name == predecessor:
 			nt.takeOver(t, svc.Now())
 			return setting.Check(&nt.Task.Settings)
-		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
+		case there && nt.bound[t.Name]:
 			return svc.exists(t)
+		case t.Name == nt.Task.Name:
+			return errNameTaken(t.Name)
 		case there:
 			taken[t.Replica()] = true
 		}

@@ -85,6 +85,10 @@ func CheckName(name string) error {
 	return nil
 }
 
+func errNameTaken(name string) error {
+	return problem.Errorf(problem.CodeTaskExists, "a task called %s already exists.", name).Blame(problem.InputName).Hint(hint.TaskList)
+}
+
 // freeName renames the archived task with the given name, if there is one. It fails if another task has the name.
 func (svc *Service) freeName(ctx context.Context, name string, dry bool) error {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
@@ -96,7 +100,7 @@ func (svc *Service) freeName(ctx context.Context, name string, dry bool) error {
 	case i < 0:
 		return nil
 	case all[i].Phase != task.Archived:
-		return problem.Errorf(problem.CodeTaskExists, "a task called %s already exists.", name).Hint(hint.TaskList)
+		return errNameTaken(name)
 	case dry:
 		return nil
 	default:

@@ -93,7 +93,7 @@ func (svc *Service) rescan(ctx context.Context) error {
 
 func (svc *Service) checkName(name string) error {
 	if svc.IsAppliance(name) {
-		return problem.Errorf(problem.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name)
+		return problem.Errorf(problem.CodeNameTaken, "an appliance is called %s. Give the vault another name.", name).Blame(problem.InputName)
 	}
 	return nil
 }

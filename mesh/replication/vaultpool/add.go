@@ -136,8 +136,10 @@ func (s *Set) addIn(ctx context.Context, req Request, storage backend.Backend) (
 			return Added{}, explainAdd(req, err)
 		}
 		return s.attach(ctx, req, storage)
-	case req.MustExist, s.isTaken(req.Name) && s.predecessor(req) == nil:
+	case req.MustExist:
 		return Added{}, s.errNoRepository(req)
+	case s.isTaken(req.Name) && s.predecessor(req) == nil:
+		return Added{}, s.errNoRepository(req).Blame(problem.InputName)
 	}
 	return s.create(ctx, req, storage)
 }
@@ -185,7 +187,7 @@ func hasRepository(ctx context.Context, at Location, storage backend.Backend) (b
 	return err == nil, err
 }
 
-func (s *Set) errNoRepository(req Request) error {
+func (s *Set) errNoRepository(req Request) *problem.Error {
 	e := problem.Errorf(problem.CodeVaultNotFound, "there is no vault at %s.", req.Location)
 	if req.Location.IsDirectory() {
 		e = e.Fact("if it is on a disk, mount that first; the location is the directory with the file \"config\"")
@@ -219,7 +221,7 @@ func explainAdd(req Request, err error) error {
 	case req.Location.Kind() == OnSSHServer:
 		return explainSSH(req, err)
 	}
-	failure := problem.Errorf(problem.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
+	failure := problem.Errorf(problem.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err).Blame(rejectedInput(req.Location, err))
 	if req.Location.Kind() == AtFriend {
 		failure.Hints = friendHints
 	}
@@ -241,6 +243,19 @@ func explainAdd(req Request, err error) error {
 			"a new policy can take a minute")
 	}
 	return failure
+}
+
+// rejectedInput returns the input that a server has rejected, or "" if err does not tell.
+func rejectedInput(at Location, err error) problem.Input {
+	switch {
+	case errors.Is(err, s3.ErrNoBucket):
+		return problem.InputBucket
+	case errors.Is(err, s3.ErrAccessKey):
+		return problem.InputAccessKey
+	case errors.Is(err, s3.ErrSecretKey), at.Kind() == OnRESTServer && errors.Is(err, backend.ErrDenied):
+		return problem.InputSecretKey
+	}
+	return ""
 }
 
 // create makes a new repository. The key is stored first, so that no interruption leaves a repository that nobody can open.

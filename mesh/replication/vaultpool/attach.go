@@ -127,7 +127,7 @@ func (s *Set) checkIdentity(req Request, known *Vault) error {
 
 func (s *Set) checkFreeName(req Request) error {
 	if s.Named(req.Name) != nil {
-		return problem.Errorf(problem.CodeVaultExists, "another vault is called %s.", req.Name).
+		return problem.Errorf(problem.CodeVaultExists, "another vault is called %s.", req.Name).Blame(problem.InputName).
 			Hint(hint.VaultAdd.ForBlank("OTHER-NAME").For(string(req.Location)).Switch("--take-over"))
 	}
 	return req.CheckName(req.Name)

@@ -127,7 +127,7 @@ func explainVisit(req Request, err error) error {
 	if !errors.Is(err, backend.ErrDenied) || errors.Is(err, sftp.ErrLoginRefused) || req.Location.Kind() == AtFriend {
 		return explainAdd(req, err)
 	}
-	denied := problem.Errorf(problem.CodePoolAbsent, "%s cannot be read: %.300s.", req.Location, err)
+	denied := problem.Errorf(problem.CodePoolAbsent, "%s cannot be read: %.300s.", req.Location, err).Blame(rejectedInput(req.Location, err))
 	if req.Location.IsDirectory() {
 		return denied.Fact("the files of a vault belong to root; use sudo, or a copy that you may read")
 	}

@@ -196,18 +196,29 @@ func (f *State) warnings(ctx context.Context) (list []phrase.Text, err error) {
 // record attaches an API error to its field, or else to the form, and returns it.
 func (f *State) record(err error) error {
 	e := problem.AsError(err)
-	i := slices.IndexFunc(f.Fields, func(one *Field) bool { return slices.Contains(one.Codes, e.Code) })
-	if i < 0 {
+	field := f.fieldOf(e)
+	if field == nil {
 		f.Error = e
 		return err
 	}
-	if ask := f.Fields[i].Ask; ask != nil {
-		f.Question = ask(e)
+	if field.Ask != nil {
+		f.Question = field.Ask(e)
 	}
 	if f.Question == nil {
-		f.Fields[i].Error = e
+		field.Error = e
 	}
 	return err
+}
+
+// fieldOf returns the field that an error belongs to, or nil. A blank field has not supplied the input that an error blames.
+func (f *State) fieldOf(e *problem.Error) *Field {
+	if blamed := FieldNamed(f.Fields, string(e.Input)); blamed != nil && blamed.Input() != "" {
+		return blamed
+	}
+	if i := slices.IndexFunc(f.Fields, func(one *Field) bool { return slices.Contains(one.Codes, e.Code) }); i >= 0 {
+		return f.Fields[i]
+	}
+	return nil
 }
 
 // Token identifies the input and its warnings, so that a confirmation covers only what the user saw.
