@@ -101,7 +101,7 @@ func (a *API) localOptions() []manifest.Option {
 		}, func(ctx context.Context, _ string, isOn bool, dry control.Dry) error {
 			return errorOf(a.SwitchGateway(ctx, control.SwitchGateway{On: isOn, Dry: dry}))
 		}),
-		newOption(kind, "gateway-limit", input.Rate, input.SizeText, func(context.Context) (map[string]int64, error) {
+		newOption(kind, "gateway-limit", input.Rate, input.RateText, func(context.Context) (map[string]int64, error) {
 			return only(a.svc.Gateways.Settings().LimitBytes), nil
 		}, func(ctx context.Context, _ string, rate int64, dry control.Dry) error {
 			return errorOf(a.SwitchGateway(ctx, control.SwitchGateway{On: a.svc.Gateways.Settings().On, LimitBytesPerSecond: &rate, Dry: dry}))

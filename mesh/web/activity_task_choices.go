@@ -13,6 +13,7 @@ import (
 // The names of the fields that the forms treat specially.
 const (
 	everyInput       = "every"
+	atInput          = "at"
 	keepSourceInput  = "keep-source"
 	keepTargetInput  = "keep-target"
 	whenFullInput    = "when-full"

@@ -4,11 +4,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/web/form"
 	"btrmesh/state/task"
@@ -79,7 +81,7 @@ func (e *settingsEditor) read(in setting.Input, f *form.Field, what, text string
 	switch {
 	case !f.Edited, text != "" && text == in.Text(e.current), text == "" && scheduled:
 		return nil
-	case f.Name == whenFullInput && e.hasChosenFits():
+	case f.Name == whenFullInput && e.hasChosenFits(), f.Name == everyInput && e.isDailyAtATime():
 		return nil
 	case text == "":
 		return problem.Usage("give an interval, a time of day or a cron schedule.")
@@ -94,6 +96,13 @@ func (e *settingsEditor) read(in setting.Input, f *form.Field, what, text string
 	}
 	e.patch = patch
 	return nil
+}
+
+// isDailyAtATime reports whether the interval only repeats what the time of day says.
+func (e *settingsEditor) isDailyAtATime() bool {
+	seconds, err := input.Every(everyInput, form.FieldNamed(e.fields, everyInput).Input())
+	isDaily := err == nil && time.Duration(seconds)*time.Second == day
+	return isDaily && form.FieldNamed(e.fields, atInput).Input() != ""
 }
 
 // withoutFlag replaces the name of a command-line flag in an error.

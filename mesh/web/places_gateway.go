@@ -28,7 +28,7 @@ func (s *Server) turnGatewayOn(r *http.Request) (*form.Form, error) {
 		Title: "Make " + s.API.Name() + " a gateway", Button: "Save", Edits: true,
 		Intro: []phrase.Text{"A gateway connects appliances that cannot reach each other. They must be able to reach its port, over TCP and UDP."},
 		Fields: []*form.Field{{
-			Name: "bwlimit", Label: "Bandwidth limit", Value: input.SizeText(orZero(now.LimitBytesPerSecond)), Default: "off",
+			Name: "bwlimit", Label: "Bandwidth limit", Value: input.RateText(orZero(now.LimitBytesPerSecond)), Default: "off",
 			Help: "For everything that it carries, for example 10 MB/s.", Read: form.Into(&limit, input.Rate),
 		}},
 		Submit: func(ctx context.Context) (form.Outcome, error) {

@@ -62,4 +62,4 @@ func parseHours(days, window string) (hours bandwidth.Hours, err error) {
 }
 
 // LimitText formats a limit without rounding, for a field that Limit reads again.
-func LimitText(limit bandwidth.Limit) string { return limit.Format(SizeText) }
+func LimitText(limit bandwidth.Limit) string { return limit.Format(RateText) }

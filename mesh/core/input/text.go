@@ -7,11 +7,21 @@ type unit struct {
 	factor int64
 }
 
-// SizeText formats a size or rate without rounding, for a field that is read again. 0 is off.
+// SizeText formats a size without rounding, for a field that is read again. 0 is off.
 func SizeText(bytes int64) string {
 	return shortest(bytes, []unit{
 		{"B", 1}, {"K", 1 << 10}, {"M", 1 << 20}, {"G", 1 << 30}, {"T", 1 << 40}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"TB", 1e12},
 	})
+}
+
+// RateText is like SizeText for bytes per second. It prefers whole Mbit/s to thousands of KB.
+func RateText(bytesPerSecond int64) string {
+	const megabyte, megabit = 1_000_000, 125_000
+	isFractionOfMegabytes := bytesPerSecond > megabyte && bytesPerSecond%megabyte != 0
+	if isFractionOfMegabytes && bytesPerSecond%megabit == 0 {
+		return strconv.FormatInt(bytesPerSecond/megabit, 10) + " Mbit/s"
+	}
+	return SizeText(bytesPerSecond)
 }
 
 // SecondsText formats a duration without rounding, for a field that is read again. 0 is off.

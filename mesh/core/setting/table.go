@@ -57,7 +57,7 @@ var All = []Setting{{
 	Name: "limit", Kind: Bound, Key: task.KeyLimit,
 	check: checkLimit, show: showLimit,
 	Inputs: []Input{{
-		Name: "bwlimit", Read: readLimit, Text: func(s task.Settings) string { return input.SizeText(s.LimitBytesPerSecond) },
+		Name: "bwlimit", Read: readLimit, Text: func(s task.Settings) string { return input.RateText(s.LimitBytesPerSecond) },
 		usage: "limit each task to `RATE` bytes per second (500K, 5M), or off",
 		Label: "Bandwidth limit",
 		Help:  "To limit all shares together, use “Limit speed” under Places. This limit is for each share, for example 500K or 10 MB/s.",

@@ -51,7 +51,7 @@ func keepTargetText(s task.Settings) string { return input.KeepText(s.KeepTarget
 
 func windowText(s task.Settings) string {
 	if s.OutsideBytesPerSecond > 0 {
-		return s.Window + ",outside=" + input.SizeText(s.OutsideBytesPerSecond)
+		return s.Window + ",outside=" + input.RateText(s.OutsideBytesPerSecond)
 	}
 	return cmp.Or(s.Window, "off")
 }
