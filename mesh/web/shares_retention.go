@@ -153,5 +153,6 @@ func (l locale) pruningWarnings(p *control.Pruning) []string {
 	if !p.MayDelete() {
 		return nil
 	}
-	return []string{l.pruningTotal(*p) + " will be deleted when the next change is copied. This cannot be undone. Pinned restore points are kept."}
+	return []string{l.pruningTotal(*p) + " will be deleted when the next change is copied. Its new restore point may displace more. " +
+		"This cannot be undone. Pinned restore points are kept."}
 }

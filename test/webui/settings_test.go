@@ -62,6 +62,7 @@ func TestWeb_RetentionNamesWhatItDeletes(t *testing.T) {
 		path := "/tasks/" + task + "?do=edit"
 		fewer := url.Values{"keep-target.last": {"2"}}
 		wantRefused(user, path, fewer, "2 restore points in the copies will be deleted")
+		wantRefused(user, path, fewer, "Its new restore point may displace more.")
 		wantRefused(user, path, fewer, "photos on nas-b: today at")
 		wantRefused(user, path, fewer, "2 restore points, going back")
 		wantRefused(user, path, url.Values{"keep-target.daily": {"a week"}}, "Daily must be a whole number")

@@ -218,7 +218,7 @@ func laterDeletions(at placeChanges) []string {
 	}
 	switch {
 	case room != control.RoomMade && deletesAny:
-		sentences = append(sentences, "The next run that finds a change deletes "+count+".")
+		sentences = append(sentences, "The next run that finds a change deletes "+count+".", mayDisplaceMore)
 	case !deletesAny && touchesHistory && !isUnknown:
 		sentences = append(sentences, "Nothing is deleted.")
 	}

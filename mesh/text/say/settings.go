@@ -44,5 +44,8 @@ func Pruning(p control.Pruning) string {
 	} else if p.Target > 0 {
 		places = append(places, quantity.Count(p.Target, "snapshot")+" on the target")
 	}
-	return "The next run that finds a change deletes " + strings.Join(places, " and ") + "."
+	return "The next run that finds a change deletes " + strings.Join(places, " and ") + ". " + mayDisplaceMore
 }
+
+// mayDisplaceMore follows a number of deletions, which is counted among the snapshots that exist before the run.
+const mayDisplaceMore = "Its new snapshot may displace more."
