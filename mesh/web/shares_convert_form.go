@@ -13,12 +13,14 @@ import (
 
 func (s *Server) convertFolder(*http.Request) (*form.Form, error) {
 	var req control.ConvertFolder
+	folder := &form.Field{
+		Name: "folder", Label: "Folder", Help: "Its full path, such as /tank/music.", Read: form.Into(&req.Path, form.Verbatim),
+	}
+	form.RequireInput(folder)
 	return &form.Form{
 		Title: "Turn a folder into a share", Button: "Convert",
-		Intro: []phrase.Text{"The folder keeps its path and its files. Stop the programs that use it first."},
-		Fields: []*form.Field{{
-			Name: "folder", Label: "Folder", Help: "Its full path, such as /tank/music.", Read: form.Into(&req.Path, form.Required),
-		}},
+		Intro:  []phrase.Text{"The folder keeps its path and its files. Stop the programs that use it first."},
+		Fields: []*form.Field{folder},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
 			would, err := s.API.ConvertFolder(ctx, control.ConvertFolder{Path: req.Path, Dry: dryRun})
 			if err != nil {

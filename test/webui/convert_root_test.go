@@ -43,6 +43,17 @@ func TestWeb_ConvertsTheFolderOfANote(t *testing.T) {
 }
 
 //test:full
+func TestWeb_ConvertsAFolderWhoseNameEndsInASpace(t *testing.T) {
+	t.Parallel()
+	a := lab.New(t, "nas-a").Nodes[0]
+	a.InPool("mkdir music 'music '; echo song > 'music /song'")
+	a.Start()
+	a.Submit("/", a.LogIn(), url.Values{"do": {"convert"}, "folder": {a.Pool.Path() + "/music "}})
+	a.Eventually(lab.Patience, "a folder is a share", func() bool { return strings.Contains(a.Must("share", "list"), "music") })
+	a.InPool("btrfs subvolume show 'music ' && ! btrfs subvolume show music")
+}
+
+//test:full
 func TestStatus_NamesPlainFoldersBeforeAnyPolicy(t *testing.T) {
 	t.Parallel()
 	a := lab.New(t, "nas-a").Nodes[0]
