@@ -84,12 +84,14 @@ type versionsPage struct {
 	Share    subject
 	File     location
 	Versions []shownVersion
+	Since    fileapi.FileChangeKind // compares the present file with the newest version; empty if unknown
 }
 
 type shownVersion struct {
 	fileapi.FileVersion
-	At       location
-	Restores restoreChoices
+	At        location
+	Restores  restoreChoices
+	IsPresent bool // the share has this version now
 }
 
 func (s *Server) versions(r *http.Request) (any, error) {
@@ -111,10 +113,11 @@ func (s *Server) versions(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := versionsPage{Share: of, File: file}
-	for _, v := range versions {
+	shown := versionsPage{Share: of, File: file, Since: live.since}
+	for i, v := range versions {
 		restores := s.locale().restoreChoices(file.VersionsURL(), v.File, v.FileSnapshot, live)
-		shown.Versions = append(shown.Versions, shownVersion{v, file.In(file.Path, v.Snapshot), restores})
+		isPresent := i == 0 && live.since == fileapi.FileUnchanged
+		shown.Versions = append(shown.Versions, shownVersion{v, file.In(file.Path, v.Snapshot), restores, isPresent})
 	}
 	return shown, nil
 }

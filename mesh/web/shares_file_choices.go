@@ -16,8 +16,8 @@ const maxNameBytes = 255
 
 // liveFile is the original place of a file. The zero value stands for a folder, or a share that is not writable here.
 type liveFile struct {
-	path      string // absolute, in the form of shell.EscapePath
-	isDeleted bool
+	path  string                 // absolute, in the form of shell.EscapePath
+	since fileapi.FileChangeKind // compares it with the version in the listing; empty if unknown
 }
 
 // liveFileAt looks for the file of a listing in the live share.
@@ -34,8 +34,11 @@ func (s *Server) liveFileAt(ctx context.Context, file location, list fileapi.Fil
 	if err != nil {
 		return liveFile{}, err
 	}
-	isDeletion := func(e fileapi.FileEntry) bool { return e.Path == list.Path && e.Since == fileapi.FileDeleted }
-	return liveFile{path: path.Join(list.LiveDir, list.Path), isDeleted: slices.ContainsFunc(folder.Entries, isDeletion)}, nil
+	live := liveFile{path: path.Join(list.LiveDir, list.Path)}
+	if i := slices.IndexFunc(folder.Entries, func(e fileapi.FileEntry) bool { return e.Path == list.Path }); i >= 0 {
+		live.since = folder.Entries[i].Since
+	}
+	return live, nil
 }
 
 // listsFolder reports whether a listing has the entries of a folder, rather than the requested file itself.
@@ -65,10 +68,10 @@ func (l locale) restoreChoices(page string, file fileapi.File, snapshot fileapi.
 	switch {
 	case live.path == "" || file.Type == fileapi.FileDirectory:
 		choices.Elsewhere = action()
-	case live.isDeleted:
+	case live.since == fileapi.FileDeleted:
 		choices.Restore = action()
 	default:
-		label := l.Local(snapshot.TakenAt).Format(" (2006-01-02 15.04.05)") // Windows allows no colon
+		label := l.Local(file.ModifiedAt).Format(" (2006-01-02 15.04.05)") // Windows allows no colon
 		choices.KeepBoth = action("destination", labelledPath(live.path, label))
 		choices.Replace = action("overwrite", "yes")
 	}

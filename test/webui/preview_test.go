@@ -138,7 +138,7 @@ func TestWeb_VersionsOfferViewKeepBothAndReplace(t *testing.T) {
 		}
 		user := a.Browse()
 		user.WantText(targets(user, page, `href="([^"]+)" aria-label="View `)[1], "first draft")
-		user.WantText(targets(user, page, `action="([^"]+)"><input[^>]*><button aria-label="Keep both`)[1], `/photos/notes (2000-01-01 00.`)
+		user.WantText(targets(user, page, `action="([^"]+)"><input[^>]*><button aria-label="Keep both`)[1], `/photos/notes (1970-01-01 00.00.01).txt`)
 		user.WantText(targets(user, page, `href="([^"]+)" aria-label="Replace `)[1], " checked")
 		b.Browse().WantText("/files/versions?share=photos@nas-a&path=notes.txt", "Restore…")
 	})
