@@ -37,7 +37,7 @@ func (s *Server) invite(r *http.Request) (*form.Form, error) {
 			if err == nil {
 				sessionOf(ctx).Data.invite.Store(&made)
 			}
-			return form.Outcome{Next: "/appliances#pair"}, err
+			return form.Outcome{Next: "/appliances#invite"}, err
 		},
 	}, err
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
 	"btrmesh/state"
 )
@@ -139,7 +141,8 @@ func (s *Server) inSetup(f *form.Form) {
 		}
 		result, err := submit(ctx)
 		if !result.LeadsOn {
-			result.Next = setupPath
+			_, section, _ := strings.Cut(result.Next, "#") // it shows the result, which may be below the screen
+			result.Next = setupPath + say.Prefixed("#", section)
 		}
 		return result, err
 	}
