@@ -15,6 +15,7 @@ const (
 	KindReplica  Kind = "replica"  // SHARE@SOURCE or SHARE@SOURCE:POOL
 	KindSnapshot Kind = "snapshot" // its name, after the word "snapshot"
 	KindOption   Kind = "option"   // words with a flag
+	KindSize     Kind = "size"     // BYTES or PART/WHOLE
 )
 
 // VaultPrefix begins the name that a vault has as a pool.
@@ -43,6 +44,8 @@ func (t Term) String() string {
 			return "vault " + vault
 		}
 		return "pool " + t.Value
+	case KindSize:
+		return t.inBinaryUnits()
 	case KindReplica, KindSnapshot, KindOption:
 	}
 	return t.Value

@@ -67,6 +67,12 @@ func argument(v any) phrase.Text {
 // ArgAddendum is the argument with a sentence that follows the message of any form.
 const ArgAddendum = "addendum"
 
+// ArgSizes is the argument with the exact values of the sizes that others have rounded. See [phrase.Sizes].
+const ArgSizes = "sizes"
+
+// argsWithSizes are the arguments that ArgSizes applies to.
+var argsWithSizes = []string{"free", "need", "used", "replicas", "own", "why", ArgAddendum}
+
 // Explain renders code and args by the declaration of code. They may come from another version, so an unknown code
 // falls back to the argument "text" or "why".
 func Explain(code string, args map[string]string) *Error {
@@ -86,6 +92,14 @@ func explain(code string, args arguments) *Error {
 	for name, value := range args {
 		e.Args[name] = value.String()
 	}
+	if sizes := e.Args[ArgSizes]; sizes != "" {
+		for _, name := range argsWithSizes {
+			if words, isGiven := e.Args[name]; isGiven {
+				args[name] = phrase.WithSizes(words, sizes)
+			}
+		}
+	}
+	delete(args, ArgSizes)
 	addendum := args[ArgAddendum]
 	delete(args, ArgAddendum)
 	forms := slices.Concat(declared.forms, fallbacks)

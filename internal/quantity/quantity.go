@@ -159,3 +159,20 @@ func InWords(d time.Duration) string {
 
 // Size writes a size in powers of 1024.
 func Size(n uint64) string { return IEC.Size(int64(min(n, 1<<62))) }
+
+// Rounded writes a size in powers of 1000 with few digits, such as "840 kB", "1.5 TB" or "22 GB".
+func Rounded(bytes int64) string {
+	value, unit := float64(bytes), "B"
+	for _, prefix := range "kMGTPE" {
+		if math.Abs(value) < 999.5 {
+			break
+		}
+		value /= 1000
+		unit = string(prefix) + "B"
+	}
+	decimals := 0
+	if math.Abs(value) < 9.95 {
+		decimals = 1
+	}
+	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', decimals, 64), ".0") + " " + unit
+}

@@ -2,7 +2,6 @@ package web
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -32,21 +31,7 @@ func (s *Server) locale() locale {
 }
 
 // Amount formats a size, such as "840 kB", "1.5 TB" or "22 GB".
-func (locale) Amount(bytes int64) string {
-	value, unit := float64(bytes), "B"
-	for _, prefix := range "kMGTPE" {
-		if math.Abs(value) < 999.5 {
-			break
-		}
-		value /= 1000
-		unit = string(prefix) + "B"
-	}
-	decimals := 0
-	if math.Abs(value) < 9.95 {
-		decimals = 1
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', decimals, 64), ".0") + " " + unit
-}
+func (locale) Amount(bytes int64) string { return quantity.Rounded(bytes) }
 
 // Number groups the digits of n, as in "18,204".
 func (locale) Number(n int64) string {

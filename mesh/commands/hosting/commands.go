@@ -50,7 +50,7 @@ func (t Terms) applyTo(g *state.Guest) error {
 		g.QuotaBytes = *t.QuotaBytes
 	}
 	if g.QuotaBytes < minQuota || g.QuotaBytes > maxQuota {
-		return problem.Usage("a guest needs a quota of at least %s, such as %s.", quantity.Size(uint64(minQuota)),
+		return problem.Usage("a guest needs a quota of at least %s, such as %s.", phrase.Size(uint64(minQuota)),
 			phrase.Option("--quota 500G", "500 GB"))
 	}
 	if seconds := t.MinKeepSeconds; seconds != nil {

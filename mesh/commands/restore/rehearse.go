@@ -9,7 +9,6 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
@@ -26,7 +25,7 @@ func (o *Order) Rehearse(ctx context.Context) (Built, error) {
 	}
 	if space := p.Plan.Space[0]; !space.Fits() {
 		return Built{Planned: p}, problem.Errorf(problem.CodeNoSpace, "the test needs %s, and pool %s has %s free.",
-			quantity.Size(uint64(space.Need)), space.Pool, quantity.Size(uint64(space.Free)))
+			phrase.Size(uint64(space.Need)), space.Pool, phrase.Size(uint64(space.Free)))
 	}
 	result, err := o.Assemble(ctx, p, func(*Assembling) error { return nil })
 	if err != nil {

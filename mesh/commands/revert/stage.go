@@ -139,7 +139,7 @@ func checkSpace(pool *pools.Pool, need int64) error {
 	}
 	if uint64(need) > space.Free {
 		return problem.Errorf(problem.CodeNoSpace, "pool %s has %s free, and the change needs about %s. Nothing was changed.",
-			pool.Name, quantity.Size(space.Free), quantity.Size(uint64(need))).Hint(hint.Space)
+			pool.Name, phrase.Size(space.Free), phrase.Size(uint64(need))).Hint(hint.Space)
 	}
 	return nil
 }

@@ -11,7 +11,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/quantity"
+	"btrmesh/internal/phrase"
+	"btrmesh/internal/problem"
 	"btrmesh/stream/wire"
 )
 
@@ -41,28 +42,33 @@ type Room struct {
 func (r Room) Refuse(estimate int64) *wire.Refusal {
 	need := uint64(max(estimate, 0))
 	if r.Quota > 0 && (r.Used > r.Quota || need > r.Quota-r.Used) {
-		return &wire.Refusal{
-			Code: wire.QuotaExceeded,
-			Args: map[string]string{
-				"used": quantity.IEC.Used(int64(r.Used), int64(r.Quota)), "need": quantity.Size(need),
-				"enough": wholeUnits(r.Used + need),
-			},
-		}
+		return NewRefusal(wire.QuotaExceeded, "", map[string]phrase.Text{
+			"used": phrase.Used(r.Used, r.Quota), "need": phrase.Size(need), "enough": phrase.Of(wholeUnits(r.Used + need)),
+		})
 	}
 	if rest := uint64(max(estimate-max(r.Here, 0), 0)); rest > r.free() {
-		refusal := &wire.Refusal{
-			Code: wire.NoSpace,
-			Args: map[string]string{
-				"free": quantity.Size(r.Space.Free), "need": quantity.Size(rest),
-				"reserve": fmt.Sprintf("%d%%", ReservePercent),
-			},
+		figures := map[string]phrase.Text{
+			"free": phrase.Size(r.Space.Free), "need": phrase.Size(rest), "reserve": phrase.Sprintf("%d%%", ReservePercent),
 		}
 		if r.All > 0 {
-			refusal.Args["replicas"], refusal.Args["own"] = quantity.Size(r.All), quantity.Size(r.Used)
+			figures["replicas"] = phrase.Size(r.All)
+			figures["own"] = phrase.Size(r.Used)
 		}
-		return refusal
+		return NewRefusal(wire.NoSpace, "", figures)
 	}
 	return nil
+}
+
+// NewRefusal returns a refusal that also has the exact values of the sizes in its text and its figures. Both may be empty.
+func NewRefusal(code wire.RefusalCode, text phrase.Text, figures map[string]phrase.Text) *wire.Refusal {
+	all := []phrase.Text{text}
+	args := map[string]string{}
+	for name, figure := range figures {
+		args[name] = figure.String()
+		all = append(all, figure)
+	}
+	args[problem.ArgSizes] = phrase.Sizes(all...)
+	return &wire.Refusal{Code: code, Text: text.String(), Args: args}
 }
 
 // wholeUnits writes n bytes as a SIZE that is enough: whole TiB, or GiB up to one TiB.
@@ -145,18 +151,12 @@ func (w *checkingReader) Read(b []byte) (int, error) {
 // free space.
 func (r Room) Exceeded(err error) *wire.Refusal {
 	if r.granted() < r.free() && !errors.Is(err, errReserve) {
-		return &wire.Refusal{
-			Code: wire.QuotaExceeded,
-			Text: fmt.Sprintf("%s of %s granted were used; this run exceeded the remainder. The partial data is discarded",
-				quantity.Size(r.Used), quantity.Size(r.Quota)),
-		}
+		const overQuota = "%s of %s granted were used; this run exceeded the remainder. The partial data is discarded"
+		return NewRefusal(wire.QuotaExceeded, phrase.Sprintf(overQuota, phrase.Size(r.Used), phrase.Size(r.Quota)), nil)
 	}
-	return &wire.Refusal{
-		Code: wire.NoSpace,
-		Text: fmt.Sprintf("%s were free when the run began and the reserve is %d%%; "+
-			"this run and other writers used up the available space. The partial data is discarded",
-			quantity.Size(r.Space.Free), ReservePercent),
-	}
+	const usedUp = "%s were free when the run began and the reserve is %d%%; " +
+		"this run and other writers used up the available space. The partial data is discarded"
+	return NewRefusal(wire.NoSpace, phrase.Sprintf(usedUp, phrase.Size(r.Space.Free), ReservePercent), nil)
 }
 
 // UsedBy sums [receive.Replica.Usage] over the replicas of a source, or over all

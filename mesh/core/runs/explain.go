@@ -236,7 +236,7 @@ func (e Explainer) protocolMismatch(err *wire.ProtocolError) *problem.Error {
 // and empty on the target. Only known arguments are copied from the refusal, so that a peer cannot
 // inject a command into the hints.
 func (e Explainer) Refusal(refusal *wire.Refusal, from string) *problem.Error {
-	args := []any{"from", from, "why", strings.TrimSuffix(refusal.Text, ".")}
+	args := []any{"from", from, "why", strings.TrimSuffix(refusal.Text, "."), problem.ArgSizes, refusal.Args[problem.ArgSizes]}
 	for _, figure := range []string{"free", "need", "reserve", "used", "enough", "pools", "replicas", "own", "crowded", "before", "frees"} {
 		args = append(args, figure, refusal.Args[figure])
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/runs"
@@ -15,7 +16,7 @@ import (
 // Fault is a failure of a task that does not end by waiting. The zero value means none.
 type Fault struct {
 	Reason control.CopyReason `json:"reason"`
-	Text   string             `json:"text,omitempty"`
+	Text   phrase.Text        `json:"text,omitempty"`
 	Quota  string             `json:"-"` // that would take the run; known only to the two appliances themselves
 }
 
@@ -27,7 +28,7 @@ func (f Fault) IsRefusal() bool { return !f.IsZero() && f.Reason != control.Reas
 
 // FaultOf classifies the failure of a run.
 func FaultOf(failed state.Run) Fault {
-	return Fault{Reason: reasonOf(failed), Text: runs.ReasonOf(failed).String(), Quota: failed.Args["enough"]}
+	return Fault{Reason: reasonOf(failed), Text: runs.ReasonOf(failed), Quota: failed.Args["enough"]}
 }
 
 func reasonOf(failed state.Run) control.CopyReason {
@@ -80,7 +81,7 @@ func (svc *Service) faultOf(t state.Task) Fault {
 			return last, err
 		})
 		if err != nil {
-			return Fault{Reason: control.ReasonRunFailed, Text: err.Error()}
+			return Fault{Reason: control.ReasonRunFailed, Text: phrase.Of(err.Error())}
 		}
 		if fault := FaultOf(last); fault.IsRefusal() {
 			return fault
@@ -89,7 +90,7 @@ func (svc *Service) faultOf(t state.Task) Fault {
 	failed, stands, err := svc.StandingFailure(t)
 	switch {
 	case err != nil:
-		return Fault{Reason: control.ReasonRunFailed, Text: err.Error()}
+		return Fault{Reason: control.ReasonRunFailed, Text: phrase.Of(err.Error())}
 	case stands:
 		return FaultOf(failed)
 	}

@@ -66,12 +66,12 @@ func NoThinningDuringAlarm(full *problem.Error) *problem.Error {
 // NeedsLargerDisk adds the size of a pool that would take the waiting runs, and the share with the largest of them.
 func NeedsLargerDisk(full *problem.Error, share string, bytes int64) *problem.Error {
 	const sentence = "With all that it holds, the pool needs a larger disk, of at least %s; %s has the most to copy."
-	return withSentence(full, sentence, quantity.Size(uint64(bytes)), share)
+	return withSentence(full, sentence, phrase.Size(uint64(bytes)), share)
 }
 
 // NeedsMoreRoom is like NeedsLargerDisk for a vault, which may share its storage with other files.
 func NeedsMoreRoom(full *problem.Error, share string, missingBytes int64) *problem.Error {
-	return withSentence(full, "The copies need about %s more room; %s has the most to copy.", quantity.Size(uint64(missingBytes)), share)
+	return withSentence(full, "The copies need about %s more room; %s has the most to copy.", phrase.Size(uint64(missingBytes)), share)
 }
 
 // FirstCopyTooLarge rewords the error about a full place for a share that has no history there to shorten.
@@ -83,7 +83,11 @@ func FirstCopyTooLarge(full *problem.Error, share string) *problem.Error {
 func withSentence(e *problem.Error, format string, values ...any) *problem.Error {
 	args := map[string]string{}
 	maps.Copy(args, e.Args)
-	args[problem.ArgAddendum] = strings.TrimSpace(args[problem.ArgAddendum] + " " + phrase.Sprintf(format, values...).String())
+	sentence := phrase.Sprintf(format, values...)
+	args[problem.ArgAddendum] = strings.TrimSpace(args[problem.ArgAddendum] + " " + sentence.String())
+	if sizes := phrase.Sizes(sentence); sizes != "" {
+		args[problem.ArgSizes] = strings.TrimSpace(args[problem.ArgSizes] + " " + sizes)
+	}
 	return e.WithArgs(args)
 }
 

@@ -8,9 +8,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
-	"btrmesh/internal/quantity"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/plan"
+	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
@@ -92,10 +93,8 @@ func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 	free := s.have.FreeBytes - min(s.have.ReserveBytes, s.have.FreeBytes)
 	need := uint64(max(t.estimate.Load()-t.request.From.Bytes, 0))
 	if need > free && !s.out.AllSent() { // once all is sent, the target decides
-		s.run.Cancel(&wire.Refusal{
-			Code: wire.NoSpace,
-			Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", quantity.Size(free), quantity.Size(need)),
-		})
+		why := phrase.Sprintf("%s are free above the reserve, the run needs ~%s", phrase.Size(free), phrase.Size(need))
+		s.run.Cancel(pools.NewRefusal(wire.NoSpace, why, nil))
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 // CopyHealth renders the state of a copy.
 func (svc *Service) CopyHealth(c health.Copy) control.CopyHealth {
-	return control.CopyHealth{State: c.Health.State, Reason: c.Health.Reason, Text: phrase.Of(svc.copyText(c))}
+	return control.CopyHealth{State: c.Health.State, Reason: c.Health.Reason, Text: svc.copyText(c)}
 }
 
 // fixedReasons explains the reasons that name no appliance.
@@ -37,24 +37,24 @@ var fixedReasons = map[control.CopyReason]string{
 	control.ReasonCorrupt:          "it has unreadable or altered files",
 }
 
-func (svc *Service) copyText(c health.Copy) string {
+func (svc *Service) copyText(c health.Copy) phrase.Text {
 	source := svc.Peers.NameOf(c.ID.Source)
 	holder := svc.Peers.NameOf(c.ID.Holder)
 	origin := svc.Peers.NameOf(c.Origin)
 	reason := c.Health.Reason
 	switch {
 	case c.Health.State == control.CopyPromoted:
-		return "it became the share " + c.Promotion.Name + " on " + holder
+		return phrase.Sprintf("it became the share %s on %s", c.Promotion.Name, holder)
 	case c.Health.State == control.CopyMissing:
-		return holder + " no longer has it"
+		return phrase.Of(holder + " no longer has it")
 	case c.Health.State == control.CopyDamaged && reason == control.ReasonModified:
 		return "it was made writable or changed by hand"
 	case reason == control.ReasonHolderRemoved:
-		return holder + " was removed from the mesh"
+		return phrase.Of(holder + " was removed from the mesh")
 	case c.Health.State == control.CopyRefused, c.Health.State == control.CopyFailed:
 		return c.Writer.Fault.Text
 	case reason == control.ReasonMissingParts:
-		return "it lacks the nested subvolumes " + btrfs.Some(c.Missing)
+		return phrase.Of("it lacks the nested subvolumes " + btrfs.Some(c.Missing))
 	}
 	named := map[control.CopyReason]string{
 		control.ReasonAsleep:        holder + " is off",
@@ -68,7 +68,7 @@ func (svc *Service) copyText(c health.Copy) string {
 		control.ReasonHolderOff:     "the replication service is off on " + holder,
 		control.ReasonNoRun:         cmp.Or(c.Writer.Failure, "no recent run from "+source),
 	}
-	return cmp.Or(fixedReasons[reason], named[reason])
+	return phrase.Of(cmp.Or(fixedReasons[reason], named[reason]))
 }
 
 // copyOf renders a copy that its place has reported.
@@ -92,7 +92,7 @@ func (svc *Service) copyOf(c health.Copy) control.Copy {
 }
 
 // refusalNote continues the sentence about a share with the first refusal of one of its places, or returns "".
-func (svc *Service) refusalNote(p health.Protection) string {
+func (svc *Service) refusalNote(p health.Protection) phrase.Text {
 	all := p.AllCopies()
 	i := slices.IndexFunc(all, health.Copy.IsRefusedByHolder)
 	if i < 0 {
@@ -106,7 +106,7 @@ type Refusal struct {
 	control.Condition
 	Source, Pool, Share string
 	Key                 inventory.ReplicaKey
-	Reason              string
+	Reason              phrase.Text
 }
 
 // Refusals reports the copies of other members' shares that this appliance refuses, including first ones.

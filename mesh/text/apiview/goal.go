@@ -1,33 +1,33 @@
 package apiview
 
 import (
-	"fmt"
 	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 )
 
 // goalProblem explains how a share falls short of its policy. It returns "" if its problem is a different one.
-func (svc *Service) goalProblem(p health.Protection) (problem string, fix hint.Hint) {
+func (svc *Service) goalProblem(p health.Protection) (problem phrase.Text, fix hint.Hint) {
 	show := svc.On(p.Share.Appliance, hint.PolicyShow.For(p.Goal.Policy))
 	if len(p.UnsafeNested) > 0 {
 		if p.Goal.Policy == "" {
 			show = svc.On(p.Share.Appliance, hint.TaskList)
 		}
-		return "its nested subvolumes are not all safe: " + btrfs.Some(p.UnsafeNested), show
+		return "its nested subvolumes are not all safe: " + phrase.Of(btrfs.Some(p.UnsafeNested)), show
 	}
 	unplaced := p.Goal.Wanted > 0 && len(p.Tasks) == 0
 	if p.Status != health.TooFewCopies && !unplaced {
 		return "", hint.Hint{}
 	}
-	count := fmt.Sprintf("%d of %d copies; ", p.CurrentCopies(), p.Goal.Wanted)
+	count := phrase.Sprintf("%d of %d copies; ", p.CurrentCopies(), p.Goal.Wanted)
 	if p.Goal.IsShort() {
-		return count + p.Goal.Shortage, hint.First(p.Goal.Hint, show)
+		return count + phrase.Of(p.Goal.Shortage), hint.First(p.Goal.Hint, show)
 	}
 	for _, c := range p.AllCopies() {
 		if c.IsCurrent() || !slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Route() == c.Route() }) {
@@ -38,7 +38,7 @@ func (svc *Service) goalProblem(p health.Protection) (problem string, fix hint.H
 			target = "vault " + vault
 		}
 		if c.ID.Holder != svc.Me && !svc.Peers.Get(c.ID.Holder).Online {
-			return count + target + " is offline", hint.Ping.For(target)
+			return count + phrase.Of(target) + " is offline", hint.Ping.For(target)
 		}
 		return count + svc.copyDefect(c, target), svc.On(p.Share.Appliance, hint.TaskShow.For(c.Writer.Name))
 	}
@@ -46,15 +46,15 @@ func (svc *Service) goalProblem(p health.Protection) (problem string, fix hint.H
 }
 
 // copyDefect says why the copy on target does not count.
-func (svc *Service) copyDefect(c health.Copy, target string) string {
+func (svc *Service) copyDefect(c health.Copy, target string) phrase.Text {
 	switch state := c.Health.State; state {
 	case control.CopyCopying:
-		return target + " has no current copy yet"
+		return phrase.Sprintf("%s has no current copy yet", target)
 	case control.CopyRefused, control.CopyFailed:
 		return svc.copyText(c)
 	case control.CopyPromoted:
-		return "the copy on " + target + " was made live"
+		return phrase.Sprintf("the copy on %s was made live", target)
 	default:
-		return "the copy on " + target + " is " + string(state) + ", because " + svc.copyText(c)
+		return phrase.Sprintf("the copy on %s is %s, because %s", target, string(state), svc.copyText(c))
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/facts/inventory"
@@ -79,7 +78,7 @@ func (svc *Service) Shortage(g placement.Goal) (trouble phrase.Text, fix hint.Hi
 		return phrase.Sprintf("the grant on %s is for exact names and does not include nested subvolumes; list each one", holder),
 			allow.With("--add-share", g.Share.Name)
 	case placement.NoRoom:
-		return phrase.Sprintf("%s has no room for ~%s", holder, quantity.IEC.Size(g.Share.Size)), hint.PoolList.With("--on", holder)
+		return phrase.Sprintf("%s has no room for ~%s", holder, phrase.Size(uint64(g.Share.Size))), hint.PoolList.With("--on", holder)
 	case placement.SamePool:
 		return phrase.Sprintf("the share is in pool %s itself, and a copy needs another disk", s.Pool),
 			hint.PolicyShow.For(g.Policy).Remark("name another target, or exclude the share, with policy edit")

@@ -5,7 +5,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
-	"btrmesh/internal/quantity"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
@@ -47,5 +47,5 @@ func (svc *Service) RoomHints(t inventory.Task) hint.List {
 	}
 	name := svc.Peers.NameOf(holder)
 	protect := hint.Protect.For(t.PoolName+":"+t.ShareName).With("--to", name+":"+roomiest.Name)
-	return hint.List{protect.Introf("%s has room for %s", name, quantity.Size(uint64(roomiest.Room)))}
+	return hint.List{protect.Introf("%s has room for %s", name, phrase.Size(uint64(roomiest.Room)))}
 }

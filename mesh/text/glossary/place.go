@@ -104,6 +104,8 @@ func (g Glossary) ForPage(text phrase.Text, when func(time.Time) string) string 
 			}
 		case phrase.KindOption:
 			return term.Description
+		case phrase.KindSize:
+			return term.InDecimalUnits()
 		case phrase.KindPool:
 		}
 		return term.String()

@@ -9,7 +9,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
-	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/warncode"
@@ -69,7 +68,7 @@ func (svc *Service) withShortage(list []control.Condition, v pools.View, h btrfs
 	i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == warncode.PoolLowSpace })
 	if i < 0 {
 		return append(list, apiview.Condition(warncode.PoolLowSpace, phrase.Of(v.Name), hints,
-			"pool %s has %s free, and needs about %s more to receive a waiting run.", v.Name, quantity.Size(h.Free), quantity.Size(missing)))
+			"pool %s has %s free, and needs about %s more to receive a waiting run.", v.Name, phrase.Size(h.Free), phrase.Size(missing)))
 	}
 	list[i].Hints = append(hints, list[i].Hints...)
 	return list
@@ -154,11 +153,11 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 			hint.Shell("sudo btrfs balance start -dusage=60 %s", path).Intro("delete some files or snapshots, wait for a minute, then"),
 			hint.Shell("sudo btrfs device add DEVICE %s", path).Intro("if that finds no space, add any disk until it is done, and remove it again"),
 		},
-			"pool %s is out of metadata space, although %s are free for data.", pool, quantity.Size(h.Data)))
+			"pool %s is out of metadata space, although %s are free for data.", pool, phrase.Size(h.Data)))
 	case h.Free < least:
 		list = append(list, apiview.Condition(warncode.PoolLowSpace, phrase.Of(pool),
 			hint.List{hint.Shell("sudo btrfs filesystem usage %s", path)},
-			"pool %s has %s free; nothing is received into its last %d%%.", pool, quantity.Size(h.Free), pools.ReservePercent))
+			"pool %s has %s free; nothing is received into its last %d%%.", pool, phrase.Size(h.Free), pools.ReservePercent))
 	}
 	if h.BalancePaused {
 		return append(list, apiview.Condition(warncode.PoolBalancePaused, phrase.Of(pool),

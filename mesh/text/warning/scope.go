@@ -263,8 +263,8 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	place := svc.Peers.NameOf(behind[0].Target) + ":" + behind[0].TargetPool
 	scope.Cause = control.CauseID{Code: "share." + string(health.Late), Subject: phrase.Sprintf("%s to %s", name, phrase.PlaceAt(place)).String()}
 	scope.Summary = phrase.Sprintf("shares of %s have no current copy on %s", name, phrase.PlaceAt(place))
-	if failure := cmp.Or(behind[0].Fault.Text, behind[0].Failure); failure != "" {
-		scope.Summary += phrase.Sprintf(": %s", strings.TrimSuffix(failure, "."))
+	if failure := cmp.Or(behind[0].Fault.Text, phrase.Of(behind[0].Failure)); failure != "" {
+		scope.Summary += phrase.Sprintf(": %s", failure.Clause())
 	}
 	switch steps := svc.View.Adviser.ForCause(p); {
 	case p.Status == health.Offline:
