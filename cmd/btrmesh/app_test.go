@@ -56,6 +56,7 @@ func TestRun_ParsesCommandLines(t *testing.T) {
 		{[]string{"task", "add", "--every", "300", "photos", "--to", "nas-b", "--pool", "tank"}, 0, "every 5m", ""},
 		{[]string{"tsak"}, 2, "", `error: there is no command "tsak". Did you mean task?` + "\n"},
 		{[]string{"task", "frob"}, 2, "", `error: there is no command "task frob".` + "\n"},
+		{[]string{"task", "restore"}, 2, "", `error: there is no command "task restore". Did you mean btrmesh restore?` + "\n"},
 		{[]string{"task"}, 2, "", "  add        Replicate a share"},
 		{[]string{"task", "add", "--bogus"}, 2, "", "error: task add has no flag --bogus.\n"},
 		{[]string{"task", "add", "photos"}, 2, "", "error: task add needs --to and --every.\n"},

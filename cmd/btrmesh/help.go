@@ -59,7 +59,7 @@ func (t topic) find(words []string) (topic, error) {
 	return t, nil
 }
 
-// unknown returns the error for a word that names no subcommand of t. It suggests a similar one, or a command of that name in a group.
+// unknown returns the error for a word that names no subcommand of t. It suggests a similar one, or the command of that name elsewhere.
 func (t topic) unknown(word string) error {
 	var names []string
 	for _, c := range t.children {
@@ -67,8 +67,11 @@ func (t topic) unknown(word string) error {
 	}
 	near := problem.Nearest(word, names)
 	elsewhere := seq.Filter(rootTopic().descendants(), func(other topic) bool { return other.Name == word })
-	if len(elsewhere) == 1 && t.path == "" {
+	switch {
+	case t.path == "" && len(elsewhere) == 1:
 		near = elsewhere[0].path
+	case near == "" && rootTopic().Command.Command(word) != nil:
+		near = "btrmesh " + word
 	}
 	return fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, hint.Line(strings.Fields(t.path)).Help())
 }

@@ -107,7 +107,9 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 		shares = l.Count(int64(len(wholes)), "share")
 	}
 	places := someNames(slices.Sorted(maps.Keys(peers)))
-	h := happening{At: newest.Ended, Text: phrase.Of(runSentence(newest, shares, places)), Note: l.describeAmounts(bytes, len(wholes) > 1), URL: "/send"}
+	h := happening{
+		At: newest.Ended, Text: phrase.Of(runSentence(newest, shares, places)), Note: l.describeAmounts(bytes, len(wholes) > 1), URL: "/send",
+	}
 	h.Tone = activityStanding(control.State(newest.Result)).Tone
 	h.Icon = h.Tone.Icon()
 	if newest.Result != control.ResultOK {

@@ -43,7 +43,8 @@ func (s *Server) syncShares(r *http.Request) (*form.Form, error) {
 			j.uncopied.Store(new(seq.Filter(last.Copies, func(c control.SyncCopy) bool { return c.Error != nil })))
 			return form.Outcome{}, last.Error
 		}
-		result := form.Outcome{Notice: "Everything was copied", Hints: slices.Concat(hint.Sentences(phrase.Each(last.Warnings)), last.Next), IsWarning: len(last.Warnings) > 0}
+		hints := slices.Concat(hint.Sentences(phrase.Each(last.Warnings)), last.Next)
+		result := form.Outcome{Notice: "Everything was copied", Hints: hints, IsWarning: len(last.Warnings) > 0}
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
 		if len(last.Disabled) > len(last.Returned) || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"

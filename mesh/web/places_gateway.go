@@ -51,7 +51,9 @@ func (s *Server) turnGatewayOff(*http.Request) (*form.Form, error) {
 
 // invitation returns an outcome that shows a code once.
 func invitation(notice, code, address, instruction string) form.Outcome {
-	return form.Outcome{Notice: phrase.Of(notice), Details: []phrase.Text{phrase.Of(instruction)}, Invitation: code + " --at " + cmp.Or(address, "HOST")}
+	return form.Outcome{
+		Notice: phrase.Of(notice), Details: []phrase.Text{phrase.Of(instruction)}, Invitation: code + " --at " + cmp.Or(address, "HOST"),
+	}
 }
 
 // invitationFields read what invitation shows. The code is a secret, so no page repeats it.
@@ -99,7 +101,8 @@ func (s *Server) revokeGatewayClient(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	return &form.Form{
-		Title: "End the admission of " + would.Subject + "?", Button: "Revoke", Danger: true, Intro: []phrase.Text{"This will " + would.Plan.Would + "."},
+		Title: "End the admission of " + would.Subject + "?", Button: "Revoke", Danger: true,
+		Intro: []phrase.Text{"This will " + would.Plan.Would + "."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.RevokeGatewayClient(ctx, control.RevokeGatewayClient{Client: req.Client})
 			return form.Done("%s can no longer be reached through this gateway.", would.Subject), err

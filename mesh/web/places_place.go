@@ -131,7 +131,9 @@ func warningsAbout(p storagePlace, st control.Status) (warnings []control.Condit
 func (l locale) copiesIn(p storagePlace, local []control.Replica) (copies []placeCopy) {
 	local = seq.Filter(local, func(r control.Replica) bool { return p.has(l.Self, r.Pool) })
 	for _, t := range p.Tasks {
-		c := placeCopy{Share: t.Share, URL: taskURL(t.Name), LastCopied: l.AgoInSeconds(t.LagSeconds), State: taskStanding(t), Reason: phrase.Of(l.TaskNote(t))}
+		c := placeCopy{
+			Share: t.Share, URL: taskURL(t.Name), LastCopied: l.AgoInSeconds(t.LagSeconds), State: taskStanding(t), Reason: phrase.Of(l.TaskNote(t)),
+		}
 		isItsCopy := func(r control.Replica) bool {
 			return r.Source == l.Self && r.Pool == t.TargetPool && r.Share == t.Share
 		}

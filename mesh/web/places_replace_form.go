@@ -86,5 +86,7 @@ func unmovedFacts(added control.Protected) []control.Fact {
 	if len(added.OtherTasks) == 0 {
 		return nil
 	}
-	return []control.Fact{{Name: "not included", Text: phrase.Sprintf("%s; add such tasks to the new place yourself", someNames(added.OtherTasks))}}
+	return []control.Fact{
+		{Name: "not included", Text: phrase.Sprintf("%s; add such tasks to the new place yourself", someNames(added.OtherTasks))},
+	}
 }

@@ -146,7 +146,9 @@ func (s *Server) purge(r *http.Request) (*form.Form, error) {
 			if purged.Error != nil {
 				return form.Outcome{}, purged.Error
 			}
-			return form.Outcome{Notice: phrase.Sprintf("Removed all of btrmesh's data from %s", purged.Appliance), Details: phrase.Each(say.AfterPurge(purged))}, nil
+			return form.Outcome{
+				Notice: phrase.Sprintf("Removed all of btrmesh's data from %s", purged.Appliance), Details: phrase.Each(say.AfterPurge(purged)),
+			}, nil
 		},
 	}, nil
 }

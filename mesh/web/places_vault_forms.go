@@ -153,7 +153,8 @@ func (s *Server) rekeyVault(v control.Vault) *form.Form {
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.RekeyVault(ctx, control.RekeyVault{Vault: v.Name})
 			unsaid := slices.DeleteFunc(change.Warnings, func(warning phrase.Text) bool { return warning.String() == say.RekeyLimits })
-			return withWarnings(form.Outcome{Notice: phrase.Sprintf("Added a new key to vault %s", v.Name), Next: sheetURL(v.Name), LeadsOn: true}, unsaid), err
+			return withWarnings(form.Outcome{Notice: phrase.Sprintf("Added a new key to vault %s", v.Name), Next: sheetURL(v.Name), LeadsOn: true},
+				unsaid), err
 		},
 	}
 }

@@ -197,16 +197,22 @@ func (s *Server) listenWarnings(req control.SetWebListen, now shownAccess) ([]ph
 	host, _, _ := net.SplitHostPort(address) // checkListen has accepted it
 	switch {
 	case host == anyHost && !req.OnlyNearby:
-		return []phrase.Text{phrase.Sprintf("Anyone who can reach this appliance gets the login page. The new address is %s", s.urlOf(address)), phrase.Of(undo)}, nil
+		return []phrase.Text{
+			phrase.Sprintf("Anyone who can reach this appliance gets the login page. The new address is %s", s.urlOf(address)), phrase.Of(undo),
+		}, nil
 	case req.OnlyNearby && !now.OnlyNearby && !now.IsLocal:
-		return []phrase.Text{phrase.Sprintf("This locks out the computers on other networks. The new address is %s", s.urlOf(address)), phrase.Of(undo)}, nil
+		return []phrase.Text{
+			phrase.Sprintf("This locks out the computers on other networks. The new address is %s", s.urlOf(address)), phrase.Of(undo),
+		}, nil
 	case address == off:
 		return []phrase.Text{"This locks everyone out of the web UI, including you. Copying and alerts continue.", phrase.Of(undo)}, nil
 	case isLocal(address) && !now.IsLocal:
 		return []phrase.Text{phrase.Sprintf("This locks out every other computer, probably including yours. The new address is %s",
 			s.urlOf(address)), phrase.Of(undo)}, nil
 	}
-	return []phrase.Text{phrase.Sprintf("The present address stops working, also for a proxy or tunnel. The new one is %s", s.urlOf(address)), phrase.Of(undo)}, nil
+	return []phrase.Text{
+		phrase.Sprintf("The present address stops working, also for a proxy or tunnel. The new one is %s", s.urlOf(address)), phrase.Of(undo),
+	}, nil
 }
 
 // moveSoon changes the address in the background, because that ends all requests.

@@ -74,7 +74,9 @@ func (s *Server) sendTestAlert(*http.Request) (*form.Form, error) {
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			channels, err := s.TestAlerts(ctx, control.None{})
 			if err == nil {
-				return form.Outcome{Notice: phrase.Sprintf("Sent a test alert by %s", strings.Join(channels, ", ")), Details: []phrase.Text{"Check that it arrived."}}, nil
+				return form.Outcome{
+					Notice: phrase.Sprintf("Sent a test alert by %s", strings.Join(channels, ", ")), Details: []phrase.Text{"Check that it arrived."},
+				}, nil
 			}
 			alerts, listErr := s.API.Alerts(ctx, control.None{})
 			if listErr == nil && slices.ContainsFunc(alerts.Channels, func(c control.AlertChannel) bool { return c.Problem != "" }) {

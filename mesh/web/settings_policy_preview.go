@@ -67,9 +67,12 @@ func newFacts(before, after []control.Fact) []control.Fact {
 func (l locale) changedRules(before, after control.Policy, withSettings bool) []control.Fact {
 	rules := func(p control.Policy) []control.Fact {
 		shown := l.showPolicy(p)
-		facts := []control.Fact{{Name: "shares", Text: phrase.Of(shown.Selection)}, {Name: "places", Text: phrase.Of(shown.Targets)}, replaceAfterFact(p)}
+		facts := []control.Fact{
+			{Name: "shares", Text: phrase.Of(shown.Selection)}, {Name: "places", Text: phrase.Of(shown.Targets)}, replaceAfterFact(p),
+		}
 		if withSettings {
-			facts = slices.Concat(facts, []control.Fact{{Name: "schedule", Text: phrase.Of(l.Every(p.TaskSettings))}}, describeSettings(p.TaskSettings, false))
+			facts = slices.Concat(facts, []control.Fact{{Name: "schedule", Text: phrase.Of(l.Every(p.TaskSettings))}},
+				describeSettings(p.TaskSettings, false))
 		}
 		return facts
 	}
@@ -86,7 +89,9 @@ func selectedNames(p control.Policy) []string {
 
 func (l locale) protectsFact(p control.Policy) control.Fact {
 	selected := selectedNames(p)
-	return control.Fact{Name: "protects", Text: phrase.Sprintf("%s%s", l.Count(int64(len(selected)), "share"), say.Prefixed(": ", someNames(selected)))}
+	return control.Fact{
+		Name: "protects", Text: phrase.Sprintf("%s%s", l.Count(int64(len(selected)), "share"), say.Prefixed(": ", someNames(selected))),
+	}
 }
 
 // policyEffects lists the copies that a change starts and stops, and the problems that the policy did not have before.

@@ -84,7 +84,9 @@ func (s *Server) testRestore(r *http.Request) (*form.Form, error) {
 		if err != nil {
 			return form.Outcome{}, err
 		}
-		return form.Outcome{Notice: "The restored file matches the original", Details: []phrase.Text{phrase.Sprintf("You can delete %s.", test.To)}}, nil
+		return form.Outcome{
+			Notice: "The restored file matches the original", Details: []phrase.Text{phrase.Sprintf("You can delete %s.", test.To)},
+		}, nil
 	}
 	f := &form.Form{
 		Title: "Restore a test file", Button: "Restore and compare", Fields: []*form.Field{share},

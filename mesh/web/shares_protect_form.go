@@ -68,7 +68,8 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 			if say.OnlyEditsCopies(change) {
 				return s.describeCopyEdits(change), nil
 			}
-			facts := slices.Concat([]control.Fact{{Name: "policy", Text: phrase.Of(change.Policy.Name)}}, newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
+			facts := slices.Concat([]control.Fact{{Name: "policy", Text: phrase.Of(change.Policy.Name)}},
+				newVaultFacts(change), s.describePolicyChange(change.PolicyChange))
 			return append(facts, say.Uncopied(change)...), nil
 		},
 		Warn: func(ctx context.Context) ([]phrase.Text, error) {
@@ -78,7 +79,9 @@ func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := protect(ctx, control.Dry{})
 			if say.OnlyEditsCopies(change) {
-				return form.Outcome{Notice: phrase.Sprintf("Saved the settings of %s", share), Details: factLines(s.describeCopyEdits(change)), Next: "/shares"}, err
+				return form.Outcome{
+					Notice: phrase.Sprintf("Saved the settings of %s", share), Details: factLines(s.describeCopyEdits(change)), Next: "/shares",
+				}, err
 			}
 			return leadToSheet(form.Outcome{
 				Notice: phrase.Sprintf("Policy %s protects %s", change.Policy.Name, share), Next: policyURL(change.Policy.Name),

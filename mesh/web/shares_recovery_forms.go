@@ -205,7 +205,8 @@ func (l locale) addRecoverySteps(preview *form.RestorePreview, p control.Recover
 func (l locale) describeRule(p control.Policy) phrase.Text {
 	shown := l.showPolicy(p)
 	sentences := []phrase.Text{
-		phrase.Of(shown.Selection), phrase.Sprintf("%s, %s", shown.Targets, l.Every(p.TaskSettings)), phrase.Sprintf("Each copy keeps %s", form.DescribeKeep(p.KeepTarget)),
+		phrase.Of(shown.Selection), phrase.Sprintf("%s, %s", shown.Targets, l.Every(p.TaskSettings)),
+		phrase.Sprintf("Each copy keeps %s", form.DescribeKeep(p.KeepTarget)),
 	}
 	usual := describeSettings(defaultSettings(false), false)
 	for _, setting := range describeSettings(p.TaskSettings, false) {

@@ -181,5 +181,7 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form.Form, error) {
 
 func (s *Server) deleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (form.Outcome, error) {
 	change, err := s.API.DeleteSnapshots(ctx, req)
-	return form.Outcome{Notice: phrase.Sprintf("Deleted %s", quantity.Count(int64(len(change.Snapshots)), "restore point")), Details: change.Warnings}, err
+	return form.Outcome{
+		Notice: phrase.Sprintf("Deleted %s", quantity.Count(int64(len(change.Snapshots)), "restore point")), Details: change.Warnings,
+	}, err
 }

@@ -20,7 +20,8 @@ var problemWords = map[string]string{
 // problemOf returns the badge of a share that is not safe.
 func problemOf(p control.Protection) (word string, t tone) {
 	word = cmp.Or(problemWords[p.State], say.Capital(strings.ReplaceAll(p.State, "_", " ")))
-	lacksPart := len(p.Omits) > 0 || slices.ContainsFunc(p.Copies, func(c control.Copy) bool { return c.Health.Reason == control.ReasonMissingParts })
+	lacksPart := len(p.Omits) > 0 ||
+		slices.ContainsFunc(p.Copies, func(c control.Copy) bool { return c.Health.Reason == control.ReasonMissingParts })
 	if p.State == "incomplete" && !lacksPart { // its copies are whole, and a nested subvolume has a problem of its own
 		word = "Partly at risk"
 	}

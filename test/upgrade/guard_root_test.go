@@ -133,8 +133,8 @@ func isRaisedBy(holder *lab.Appliance) func(control.Cause) bool {
 	}
 }
 
-// paste runs the hints of the source that contain text.
-func (o office) paste(warning control.Cause, text string) {
+// paste runs the hints of an appliance that contain text. Those for the other one come from its own status, as the manual says.
+func (o office) paste(a *lab.Appliance, warning control.Cause, text string) {
 	o.t.Helper()
 	hints := slices.DeleteFunc(warning.Hints.Strings(), func(hint string) bool { return !strings.Contains(hint, text) })
 	if len(hints) == 0 {
@@ -142,21 +142,22 @@ func (o office) paste(warning control.Cause, text string) {
 	}
 	for _, hint := range hints {
 		intro, command, _ := strings.Cut(hint, "sudo btrmesh ")
-		a := o.source
-		if strings.Contains(intro, "on "+o.target.Name) {
-			a = o.target
+		switch {
+		case a == o.source && strings.Contains(intro, "on "+o.target.Name):
+			o.paste(o.target, awaitCause(o.target, "its own alarm", isMassChange), text)
+		case a == o.source || !strings.Contains(intro, "on "+o.source.Name):
+			lab.MustRun(o.t, "sh", "-c", `"$0" --socket "$1" --yes `+command, a.Binary, a.Socket())
 		}
-		lab.MustRun(o.t, "sh", "-c", `"$0" --socket "$1" --yes `+command, a.Binary, a.Socket())
 	}
 }
 
 // undoAttack follows the hints of the source, and expects the files with the digest good.
 func (o office) undoAttack(good btrfstest.Tree) {
 	o.t.Helper()
-	o.paste(awaitCause(o.source, "the target's alarm", isRaisedBy(o.target)), "--before-alarm")
+	o.paste(o.source, awaitCause(o.source, "the target's alarm", isRaisedBy(o.target)), "--before-alarm")
 	lab.WantDigest(o.t, "the rollback", o.path, good)
 	o.source.Must("sync")
-	o.paste(awaitCause(o.source, "the alarm after the rollback", isMassChange), "acknowledge")
+	o.paste(o.source, awaitCause(o.source, "the alarm after the rollback", isMassChange), "acknowledge")
 	o.source.Must("sync")
 	lab.WantShares("safe", o.source, o.target)
 	lab.WantSame(o.t, o.path, o.target.Newest(o.source.Name, "office"))

@@ -34,7 +34,9 @@ func Of(h hint.Hint) Remedy {
 	if h.IsText() {
 		return Remedy{Text: phrase.Of(h.String())}
 	}
-	r := Remedy{Text: cmp.Or(phrase.Text(strings.TrimSuffix(string(h.Lead), ",")), phrase.Of(h.Comment)), On: h.Appliance, Command: h.CommandLine()}
+	r := Remedy{
+		Text: cmp.Or(phrase.Text(strings.TrimSuffix(string(h.Lead), ",")), phrase.Of(h.Comment)), On: h.Appliance, Command: h.CommandLine(),
+	}
 	i := slices.IndexFunc(routes, func(to route) bool { return h.Is(to.pattern) })
 	if i < 0 || h.IsForOthers || !routes[i].serves(h) {
 		return r
