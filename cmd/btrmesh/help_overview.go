@@ -38,6 +38,7 @@ var mainCommands = []struct {
 		{"failover", "Make copies live here"},
 		{"handover", "Stop writes for a move"},
 		{"failback", "Take shares back"},
+		{"acknowledge", "End an alarm"},
 	}},
 }
 

@@ -206,6 +206,9 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 		return problem.Errorf(problem.CodeInterrupted, "the daemon stopped before the %s ended.", s.line.Command.Name).
 			Fact("repeat the command to complete it")
 	}
+	if isRefused := len(last.Shares) == 1 && last.Shares[0].Error != nil && last.Shares[0].Saved == ""; isRefused && last.Error != nil {
+		return last.Error
+	}
 	for i, c := range last.Shares {
 		last.Shares[i].Warnings = hint.Texts(s.notOnScreen(c.Warnings.Strings())...)
 	}

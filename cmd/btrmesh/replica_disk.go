@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"path"
 	"slices"
 	"time"
@@ -115,6 +116,9 @@ func (s *session) restoreShareFromDisk() error {
 	}
 	if err := checkNameOnRockstor(path.Clean(s.text(flagAs))); err != nil {
 		return err
+	}
+	if _, err := os.Lstat(s.text(flagAs)); err == nil {
+		return problem.Errorf(problem.CodeShareExists, "%s already exists. Choose another path for the new share.", s.text(flagAs))
 	}
 	req := fileapi.RestoreFile{
 		Path: apiPath(s.arg(0)), At: s.text(flagAt), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(),

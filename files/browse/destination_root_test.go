@@ -56,7 +56,7 @@ func TestRestore_WritesToExFAT(t *testing.T) {
 
 			f.shell(usb, "echo changed >d/link; rm d/holes")
 			for _, req := range []fileapi.RestoreFile{
-				{Path: "photos/d/holes", To: usb + "/d/"}, {Path: "photos/d", To: usb + "/", Overwrite: true},
+				{Path: "photos/d/holes", To: usb + "/d/"}, {Path: "photos/d", To: usb + "/", Overwrite: true, Force: true},
 			} {
 				if err := f.restore(t.Context(), req); err != nil {
 					t.Errorf("%+v: %v", req, err)

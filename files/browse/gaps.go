@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 )
 
@@ -182,7 +181,7 @@ func (h *history) silences() []problem.Silence {
 	holders = append(holders, slices.SortedFunc(maps.Keys(h.library.late), func(a, b *holder) int { return a.rank - b.rank })...)
 	var list []problem.Silence
 	for _, at := range holders {
-		one := problem.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: phrase.Of(at.gap()), Incomplete: h.library.hiding[at.String()]}
+		one := problem.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap(), Incomplete: h.library.hiding[at.String()]}
 		if one.Reason != "" && !slices.ContainsFunc(list, one.Equal) {
 			list = append(list, one)
 		}

@@ -8,7 +8,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -114,13 +113,13 @@ func skipReason(name, reason string) phrase.Text {
 }
 
 // gap describes the part of h that was not searched, or returns "".
-func (h *holder) gap() string {
+func (h *holder) gap() phrase.Text {
 	switch {
 	case h.Err != nil:
-		return fmt.Sprintf("pool %s was not searched: %s", h.Pool, strings.TrimSuffix(h.Err.Error(), "."))
+		return phrase.Sprintf("%s was not searched: %s", phrase.Pool(h.Pool), phrase.Cause(h.Err).Clause())
 	case len(h.skipped) > 0:
 		count := quantity.Count(int64(len(h.skipped)), "snapshot")
-		return fmt.Sprintf("%s in pool %s could not be searched (%s)", count, h.Pool, h.skipped[0])
+		return phrase.Sprintf("%s in %s could not be searched (%s)", count, phrase.Pool(h.Pool), h.skipped[0])
 	}
 	return ""
 }

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
@@ -121,6 +122,10 @@ func (a *API) findRestorable(ctx context.Context, given, pool string, which rest
 	r, err := a.findReplica(ctx, given) // it accepts a prefix, and explains an ambiguous or missing one
 	if err == nil || problem.AsError(err).Code != problem.CodeReplicaNotFound || strings.Contains(given, "@") || len(all) == 0 {
 		return restorable{replica: &r}, err
+	}
+	if strings.Contains(given, "/") { // no task has such a name
+		return restorable{}, problem.Errorf(problem.CodeShareNotFound, "%.200q is no share with a copy.", given).
+			Hint(hint.Restore.For(given).WithBlank("--to", "PATH").Intro("to restore a file or folder under another name"))
 	}
 	t, err := a.resolveTask(given)
 	return restorable{task: t}, err

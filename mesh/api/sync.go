@@ -132,15 +132,14 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 	}
 	returned := a.returnedTasks()
-	for _, t := range slices.Concat(selected, retired) {
-		if !t.Enabled && t.Phase != task.Archived {
-			result.Disabled = append(result.Disabled, t.Name)
-			if returned[t.Name] {
-				result.Returned = append(result.Returned, t.Name)
-			}
+	disabled := seq.Filter(slices.Concat(selected, retired), func(t state.Task) bool { return !t.Enabled && t.Phase != task.Archived })
+	for _, t := range disabled {
+		result.Disabled = append(result.Disabled, t.Name)
+		if returned[t.Name] {
+			result.Returned = append(result.Returned, t.Name)
 		}
 	}
-	sharetree.MarkParts(result.Copies, func(row *control.SyncCopy) (string, string, *string) { return row.Place, row.Share, &row.PartOf })
+	a.markSyncedParts(result.Copies, disabled)
 	result.Error = syncError(result.Copies)
 	if !place.isAll() && result.Done && result.Error == nil {
 		if result.Idle, err = a.awaitIdle(ctx, enabled); err != nil {

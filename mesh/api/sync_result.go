@@ -157,6 +157,16 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 	return shown
 }
 
+// markSyncedParts names the share of each nested subvolume, even if the task of that share is disabled.
+func (a *API) markSyncedParts(copies []control.SyncCopy, disabled []state.Task) {
+	rows := slices.Clone(copies)
+	for _, t := range disabled {
+		rows = append(rows, a.syncCopy(tasks.Syncing{Task: t}))
+	}
+	sharetree.MarkParts(rows, func(row *control.SyncCopy) (string, string, *string) { return row.Place, row.Share, &row.PartOf })
+	copy(copies, rows)
+}
+
 // runError explains why the run of a sync failed.
 func (a *API) runError(one tasks.Syncing) *problem.Error {
 	e := control.RunError(a.svc.View.Run(one.Run))

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -45,19 +46,19 @@ func readRunHistory(r *http.Request, list runLister, req control.HistoryRequest)
 
 type runPage struct {
 	control.Run
-	Subject string // address of the share; empty for an incoming run
+	Subject string // address of the share; empty for an incoming run, or if its task is gone
 }
 
 // Incoming reports whether this appliance received the run.
 func (p runPage) Incoming() bool { return p.Side == control.ReceiveSide }
 
 func (s *Server) run(r *http.Request) (any, error) {
-	t, subject, err := s.taskOf(r)
-	if err != nil {
-		return nil, err
-	}
+	t, subject, taskErr := s.taskOf(r)
 	number, _ := strconv.ParseUint(r.PathValue("run"), 10, 64)
-	run, err := s.API.RunAt(t.Name, number)
+	run, err := s.API.RunAt(cmp.Or(t.Name, r.PathValue("task")), number)
+	if taskErr != nil && !run.Result.Final() { // a run outlives a task that only sent a snapshot back
+		return nil, taskErr
+	}
 	return runPage{run.WithFileNames(asAdministrator(r.Context())), subject}, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/remedy"
@@ -16,6 +17,7 @@ const maxButtons = 3
 
 // cardRemedies is what a card offers.
 type cardRemedies struct {
+	First   phrase.Text   // a step by hand that the buttons depend on; may be empty
 	Buttons []shownRemedy // the remedy comes first
 	Links   []shownRemedy
 	Advice  []shownRemedy // that no page can carry out
@@ -50,6 +52,10 @@ func rankOf(h hint.Hint) hintRank {
 func (roots webRoots) cardRemedies(c causeCard) (arranged cardRemedies) {
 	hints := slices.Clone(c.OtherHints())
 	slices.SortStableFunc(hints, func(a, b hint.Hint) int { return cmp.Compare(rankOf(a), rankOf(b)) })
+	if len(hints) > 1 && len(hints[0].Commands) == 0 {
+		arranged.First = hints[0].Lead
+		hints = hints[1:]
+	}
 	all := roots.remedies(hints)
 	repairing := len(roots.remedies(seq.Filter(hints, func(h hint.Hint) bool { return rankOf(h) == repairs })))
 	local := func(l causeLink) shownRemedy {

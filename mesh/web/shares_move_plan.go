@@ -47,6 +47,9 @@ func (p movePlan) consequences(selection form.ShareSelection) *form.Consequences
 	for _, c := range p.Shares {
 		address := p.address(c)
 		value := address
+		if c.Replica != "" && !strings.HasPrefix(c.Replica, c.Share+"@") { // the share has another name on its source
+			value = c.Replica
+		}
 		if slices.Contains(selection.Chosen, c.Replica) || (len(selection.Chosen) == 1 && len(p.Shares) == 1) { // it may get another name
 			value = cmp.Or(selection.Chosen[max(0, slices.Index(selection.Chosen, c.Replica))], address)
 		}

@@ -290,6 +290,23 @@ func TestKeepAppliance_ReplicationContinues(t *testing.T) {
 	})
 }
 
+//test:full
+func TestRemove_LeavesTheLocalCopiesOfTheRemovedAppliance(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.MustAddVault("usb")
+		a.MustProtect(meshtest.HourlyTo("usb"))
+		a.WantSynced()
+		a.Halt()
+		b.RemoveFromMesh(a)
+		a.Start()
+		time.Sleep(time.Minute)
+		b.Keep(a)
+		time.Sleep(2 * time.Minute)
+		a.Write("photos", map[string]string{"one": "changed"})
+		a.WantSynced()
+	})
+}
+
 // A removed appliance is kept after another member has taken its name.
 func TestRemove_RejectsAmbiguousName(t *testing.T) {
 	meshtest.WithMesh(t, 4, func(f *meshtest.Cluster) {

@@ -96,7 +96,7 @@ func TestInherited_AlteredCopyIsReportedAtOnce(t *testing.T) {
 	a, b := withForeignCopy(t, 1<<10)
 	alterForeignCopy(a, b)
 	a.Must("protect", "photos", "--to", "nas-b", "--verify-every", "off")
-	a.Must("sync")
+	a.Run("sync") // it fails if the damage is known before it ends
 	awaitVerification(b, atOnce)
 	if runs := a.Sends("photos-nas-b"); slices.ContainsFunc(runs, func(run control.Run) bool { return run.Kind == "full" }) {
 		t.Fatalf("the replica does not continue the other tool's copy: %+v", runs)

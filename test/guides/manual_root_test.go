@@ -138,7 +138,7 @@ func TestManual_Failover(t *testing.T) {
 	}
 }
 
-// The commands for single replicas swap subvolumes. After the first round, the parts of the share are themselves
+// A failover with --as makes new subvolumes. After the first round, the parts of the share are themselves
 // made from snapshots.
 //
 //test:full
@@ -157,7 +157,9 @@ func TestFailoverAs_NoticeDeletesOldShare(t *testing.T) {
 		lab.MustRun(t, "bash", "-c", `sudo() { "$@"; }; `+deleteHint(r, r.A))
 		wantGone(r, r.A, "photos.old")
 		wantTree(r, r.A, "photos", "first")
-		r.Follow("maintenance.md", "Tidy up after a failback")
+		r.A.Must("sync")
+		r.B.Must("tidy", "--yes")
+		wantGone(r, r.B, "photos")
 	}
 }
 

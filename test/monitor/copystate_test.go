@@ -162,6 +162,9 @@ func (want copyStateCase) check(c *oneCopy) {
 		if text := fmt.Sprint(st.Warnings, st.Verdict.Paused); m == c.b && !strings.Contains(text, want.hint) {
 			m.T.Errorf("nas-b lacks the hint %q: %s", want.hint, text)
 		}
+		if m == c.b && want.reason.IsOfHolder() && !strings.Contains(st.Causes[0].Hints[0].String(), want.hint) {
+			m.T.Errorf("the hints of nas-b do not start with its own remedy: %q", st.Causes[0].Hints)
+		}
 	}
 }
 
@@ -228,7 +231,7 @@ func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control
 	if state == control.CopyRefused {
 		pages = append(pages, "/places")
 	}
-	if state == control.CopyRefused && m == c.b {
+	if state == control.CopyRefused && m == c.b && c.holder == c.b {
 		pages = append(pages, "/receive?failed=yes")
 	}
 	for _, line := range lines {

@@ -1,7 +1,7 @@
 package monitor
 
 import (
-	"reflect"
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,7 +86,7 @@ func TestDoctor_ChecksPeer(t *testing.T) {
 			},
 			{Appliance: "nas-b", Name: "reach", Result: control.CheckOK},
 		}
-		if err != nil || !reflect.DeepEqual(found, want) {
+		if err != nil || fmt.Sprint(found) != fmt.Sprint(want) {
 			f.T.Errorf("%+v, %v; want %+v", found, err, want)
 		}
 		b.Halt()

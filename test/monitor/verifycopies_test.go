@@ -48,6 +48,26 @@ func TestVerify_ProvesEveryPlaceFromTheSource(t *testing.T) {
 	})
 }
 
+func TestVerify_SourceKnowsTheDamageAtOnce(t *testing.T) {
+	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		b.Volume.CorruptReads(meshtest.Overwrite("one"))
+		wantProofs(a, "photos", "photos nas-b:tank damaged")
+		if got := a.Shown(task).Health; got.State != control.CopyDamaged {
+			a.T.Errorf("the copy is %+v", got)
+		}
+	})
+}
+
+func TestRestoreTest_NeedsNoSource(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		a.Halt()
+		time.Sleep(time.Minute)
+		if end := b.RehearseRestore("photos"); end.Error != nil || end.Verified.Tested == "" || end.Verified.Compared != "" {
+			b.T.Errorf("the test ends with %+v", end)
+		}
+	})
+}
+
 func TestVerify_DoesNotPassAPlaceThatIsOff(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		b.Halt()

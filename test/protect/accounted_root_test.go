@@ -168,7 +168,7 @@ func TestPolicyForAllShares_NamesSubvolumesOutsideThePool(t *testing.T) {
 }
 
 //test:full
-func TestPolicyForAllShares_NamesTheSystemAndAPromotedShare(t *testing.T) {
+func TestPolicyForAllShares_NamesTheSystemAndCopiesAPromotedShare(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b")
 	a, b := l.Nodes[0], l.Nodes[1]
@@ -184,8 +184,11 @@ func TestPolicyForAllShares_NamesTheSystemAndAPromotedShare(t *testing.T) {
 	report := reporter(t, a)
 	a.Must("protect", "--to", "nas-b:tank", "--yes")
 	a.Must("failover", "music@nas-b", "--yes")
-	for _, name := range []string{"operating system", "keys of btrmesh", "music"} {
+	for _, name := range []string{"operating system", "keys of btrmesh"} {
 		wantNamed(t, a, report, name, true, "--to", "nas-b:tank")
+	}
+	if shown := a.Must("task", "show", "music-nas-b"); !strings.Contains(shown, "nas-b:tank") {
+		t.Errorf("the promoted share has no task to nas-b:\n%s", shown)
 	}
 	wantNamed(t, a, report, "in no share", false, "--to", "nas-b:tank")
 }

@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -140,6 +142,22 @@ func TestSync_WaitsForUnchangedPart(t *testing.T) {
 			if share, part := newestCopy("photos"), newestCopy("photos/raw"); share != part {
 				a.T.Fatalf("round %d: the disk has the share of %s, but its part of %s", round, share, part)
 			}
+		}
+	})
+}
+
+func TestSync_DoesNotCountAPausedShareForItsPart(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+		meshtest.DisableTask(a, "photos-nas-b")
+		a.Write("photos", map[string]string{"one": "changed"})
+		var result control.Sync
+		a.Check(a.Sync(a.Ctx(), control.SyncShares{}, func(last control.Sync) error {
+			result = last
+			return nil
+		}))
+		got := phrase.Join(say.Style{}.Synced(result), "\n").String()
+		if !strings.Contains(got, "nas-b:tank: 1 share up to date") || !strings.Contains(got, "the rest of photos is paused") {
+			a.T.Errorf("sync says:\n%s", got)
 		}
 	})
 }

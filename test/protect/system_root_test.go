@@ -233,7 +233,10 @@ func TestKeys_ClonesGoOnlyToAVault(t *testing.T) {
 		t.Fatal("the clone was copied without being named")
 	}
 
-	a.System.Bind(lab.MountExt4(t, "256M"), "/mnt/usb")
+	disk := lab.MountExt4(t, "256M")
+	a.System.Bind(disk, "/mnt/usb")
+	image := filepath.Dir(filepath.Dir(disk))
+	a.System.Bind(image, image) // otherwise, its path would lead to the system's own disk
 	a.Must("vault", "add", "usb", "/mnt/usb/vault", "--key-file", filepath.Join(a.Dir, "sheet"))
 	paste(a, warningOf(a, "share.holds_keys").Hints[0].String())
 	a.Must("sync")

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/repo"
@@ -54,7 +56,8 @@ func TestVault_MemoryIsNoCopy(t *testing.T) {
 	host.Start()
 	a.Start()
 	a.Eventually(lab.Patience, "both vaults are reported", func() bool {
-		return strings.Count(a.Must("vault", "list", "--json"), `"in_memory"`) == 2
+		vaults := lab.Items[control.Vault](a, "vault", "list")
+		return len(seq.Filter(vaults, func(v control.Vault) bool { return v.State == control.VaultInMemory })) == 2
 	})
 	lab.WantShares("offline", a)
 	t.Log(a.Must("status"))

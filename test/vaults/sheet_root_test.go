@@ -94,7 +94,7 @@ func TestSheet_ReadsADirectory(t *testing.T) {
 	before := lab.DigestOf(t, vault)
 	r.want(0, "photos/raw@nas-a", "replica", "list")
 	r.want(0, "raw/", "file", "ls", "photos")
-	r.want(0, "raw/note", "file", "find", "photos", "note")
+	r.want(0, "raw/note", "file", "find", "note", "--in", "photos")
 	r.want(0, first, "file", "versions", "photos/raw/note")
 	r.want(0, "note", "snapshot", "diff", "photos/raw", first)
 	r.want(0, "Restored", "restore", "photos/raw/note", "--at", first, "--to", "note")

@@ -46,7 +46,8 @@ func TestVault_ReportsTrueFiguresAfterARun(t *testing.T) {
 	video := filepath.Join(a.Share("photos"), "video")
 	lab.WriteRandom(t, video, 6<<20)
 	a.Start()
-	a.Must("protect", "--to", disk, "--yes")
+	a.Must("vault", "add", "usb", disk+"/vault", "--key-file", filepath.Join(a.Dir, "key"))
+	a.Must("protect", "--to", "usb", "--yes")
 	a.Must("sync")
 
 	lab.WriteRandom(t, video, 6<<20)

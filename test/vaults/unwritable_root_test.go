@@ -67,7 +67,7 @@ func TestUnwritable_EveryKindOfVaultIsRead(t *testing.T) {
 			t.Log(diag + out)
 			wantMentions(t, out+diag, "cannot be written")
 			spare.Must("vault", "check", "box", "--read-data")
-			spare.Must("restore", "photos", "--as", "again")
+			spare.Must("restore", "photos@nas-b:vault/box", "--as", "again")
 			spare.WantInPool("again/raw/note", "first")
 			spare.InPool("btrfs subvolume delete again/raw again")
 

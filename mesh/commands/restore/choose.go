@@ -180,11 +180,7 @@ func (f *Finder) checkIntact(s model.Snapshot, subject string) error {
 // WithGaps names the places that could not be searched.
 func WithGaps(e *problem.Error, gaps []model.Gap) *problem.Error {
 	for _, gap := range gaps {
-		place := gap.Appliance
-		if gap.Pool != "" {
-			place += ":" + gap.Pool
-		}
-		e = e.Fact("%s", gap.Describe(place))
+		e = e.Fact("%s%s", phrase.Place(gap.Appliance, gap.Pool), gap.Describe(""))
 	}
 	return e
 }

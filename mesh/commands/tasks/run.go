@@ -129,7 +129,7 @@ func (svc *Service) checkRunnable(tx *state.Tx, t state.Task) error {
 	if !t.Enabled {
 		return svc.notRunnable(tx, t)
 	}
-	if how, gone := svc.Members.Removed(t.Target); gone {
+	if how, gone := svc.Members.Removed(t.Target); gone && t.Target != svc.Me { // a removed appliance keeps its local copies
 		return fail.TargetRemoved(svc.Peers.NameOf(t.Target), how, t.Name)
 	}
 	me, err := tx.Appliance()

@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/places"
@@ -82,6 +83,12 @@ func (svc *Service) StartCopies(ctx context.Context, req Request, copies []Copy)
 			})
 		}
 		all.Wait()
+		if slices.ContainsFunc(findings, isDamaged) { // the status must not call such a copy intact
+			svc.Inventory.Expire()
+			if _, err := svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil {
+				svc.Log.Warn("inventory not refreshed", "err", err)
+			}
+		}
 		return findings, summarize(findings)
 	})
 }
@@ -102,9 +109,12 @@ func (svc *Service) RunningFor(name string, replicas []inventory.Replica) (runni
 	return running
 }
 
+func isDamaged(f Finding) bool {
+	return f.Err != nil && problem.AsError(f.Err).Code == problem.CodeReplicaDamaged
+}
+
 // summarize returns the error of a damaged copy, or else of the first that failed. It also fails if every place was away.
 func summarize(findings []Finding) error {
-	isDamaged := func(f Finding) bool { return f.Err != nil && problem.AsError(f.Err).Code == problem.CodeReplicaDamaged }
 	if i := slices.IndexFunc(findings, isDamaged); i >= 0 {
 		return findings[i].Err
 	}

@@ -9,11 +9,15 @@ import (
 )
 
 // StartRestoreTest starts to restore a snapshot of a replica and to read all of its files. The source may no longer have an
-// older snapshot, so only the newest is also compared.
+// older snapshot, so only the newest is also compared, and only while the source is online.
 func (svc *Service) StartRestoreTest(
 	ctx context.Context, r inventory.Replica, which restore.Selector, allowMissing bool,
 ) (*operation.Handle[*Result], error) {
-	if which.IsNewest() || which.Text == r.Newest().Dir {
+	if which.IsNewest() {
+		which.Text = r.Newest().Dir
+	}
+	canCompare := r.ID.Source == svc.Me || svc.Peers.Get(r.ID.Source).Online
+	if canCompare && which.Text == r.Newest().Dir {
 		return svc.startTree(ctx, r, testRestore, Scope{AllowMissing: allowMissing})
 	}
 	type options struct {

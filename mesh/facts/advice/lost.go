@@ -58,8 +58,8 @@ func (a Adviser) forOrphan(p health.Protection) hint.List {
 		return append(hint.List{replace, a.on(successor, step.Recover()), failover}, forget...)
 	}
 	return append(hint.List{
-		a.on(holder, step.InviteSuccessor(name)).Remark("prints an invite for its successor"),
-		step.Recover().Intro("then, on the successor"),
+		a.on(holder, step.InviteSuccessor(name)).Remark("to invite its successor"),
+		step.Recover().ForOthers().Intro("then, on the successor"),
 		failover,
 	}, forget...)
 }

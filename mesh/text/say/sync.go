@@ -13,7 +13,7 @@ import (
 
 // Synced sums up a sync, or its dry run, in one line per place. It leaves the failures to the error.
 func (s Style) Synced(result control.Sync) []phrase.Text {
-	var places, away []string
+	var places, away, troubled []string
 	var unwell []phrase.Text
 	shares := map[string][]control.SyncCopy{}
 	bytes := map[string]int64{}
@@ -30,6 +30,12 @@ func (s Style) Synced(result control.Sync) []phrase.Text {
 		}
 		if c.Health.State.IsProblem() {
 			unwell = append(unwell, phrase.Sprintf("%s → %s is %s.", c.Share, phrase.PlaceAt(c.Place), Health(c.Health)))
+			troubled = append(troubled, c.Place)
+			continue
+		}
+		if result.Done && lacksItsShare(result, c) {
+			unwell = append(unwell, phrase.Sprintf("%s → %s is up to date, but the rest of %s is paused.",
+				c.Share, phrase.PlaceAt(c.Place), c.PartOf))
 			continue
 		}
 		place := cmp.Or(c.Place, "local snapshots")
@@ -59,13 +65,23 @@ func (s Style) Synced(result control.Sync) []phrase.Text {
 	}
 	slices.Sort(away)
 	for _, place := range slices.Compact(away) {
-		lines = append(lines, phrase.Sprintf("%s is away and catches up when it is back.", phrase.PlaceAt(place)))
+		if slices.Contains(troubled, place) {
+			lines = append(lines, phrase.Sprintf("%s is away.", phrase.PlaceAt(place)))
+		} else {
+			lines = append(lines, phrase.Sprintf("%s is away and catches up when it is back.", phrase.PlaceAt(place)))
+		}
 	}
 	stopped := seq.Filter(result.Disabled, func(name string) bool { return !slices.Contains(result.Returned, name) })
 	if len(stopped) > 0 {
 		lines = append(lines, phrase.Sprintf("Disabled tasks were left out: %s", firstNames(stopped)))
 	}
 	return lines
+}
+
+// lacksItsShare reports whether c is a nested subvolume of a share that the sync has not sent to the same place.
+func lacksItsShare(result control.Sync, c control.SyncCopy) bool {
+	isShare := func(other control.SyncCopy) bool { return other.Share == c.PartOf && other.Place == c.Place }
+	return c.PartOf != "" && !slices.ContainsFunc(result.Copies, isShare)
 }
 
 // hasFailedPart reports whether a subvolume in the same share as that of c has failed to reach the place of c.

@@ -20,10 +20,15 @@ func (svc *Service) withRefusals(list []control.Condition, me state.Appliance, i
 		}
 		c := r.Condition
 		if i := slices.IndexFunc(list[:shares], isOfShare); i >= 0 {
+			list[i].Hints = slices.Concat(c.Hints[:1], list[i].Hints).Unique() // the cure is here
+			if common := list[i].Scope.CommonHints; len(common) > 0 {
+				list[i].Scope.CommonHints = slices.Concat(c.Hints[:1], common).Unique()
+			}
 			c.Scope = effectOf(list[i], c.Scope)
 			list = append(list, c)
 			continue
 		}
+		c.Scope.CommonHints = c.Hints.Append(hint.NoticeDismiss.For(c.Code).Remark("if you mean to refuse them"))
 		c.Hints = append(c.Hints, hint.NoticeDismiss.For(c.Code, c.Subject).Remark("if you mean to refuse it"))
 		list = append(list, dismissible(me, c))
 	}

@@ -1,6 +1,8 @@
 package warning
 
 import (
+	"cmp"
+
 	"btrmesh/btrfs"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
@@ -33,6 +35,7 @@ func (svc *Service) addSilentSources(list []control.Condition, shares []health.P
 			unavailable = "share " + roots[0] + " is unavailable."
 		}
 		list[i].Text = phrase.Sprintf("%s, so its %s", c.Text.Clause(), unavailable)
+		list[i].Scope.Summary = phrase.Sprintf("%s, so its own shares are unavailable", cmp.Or(c.Scope.Summary, c.Text.Clause()))
 		list[i].Scope.Shares = append(c.Scope.Shares, names...)
 		if steps := svc.View.Adviser.ForSilentSource(own[0].Share.Appliance, own); len(steps) > 0 {
 			list[i].Hints = c.Hints.Without(step.InviteSuccessor(c.Subject)).Append(steps...)
