@@ -37,11 +37,11 @@ func derivesCopyState(node ast.Node, info *types.Info) (isBroken, descends bool)
 func TestLayers_PagesDeriveNoCopyState(t *testing.T) {
 	isNoPage := func(pkg string) bool { return !isInFolder(pkg, "mesh/web") }
 	rule(derivesCopyState).enforce(t, isNoPage, "derives the state of a copy; render its Health", map[string]bool{
-		`_ = control.Copy{}.Late`:                         true,
-		`_ = control.Replica{}.State`:                     true,
-		`_ = *shown.LagSeconds > 60`:                      true,
-		`_ = control.CopyHealth{State: control.CopyLate}`: true,
-		`_ = shown.Health.State`:                          false,
+		`_ = control.Copy{}.Late`:               true,
+		`_ = control.Replica{}.State`:           true,
+		`_ = *shown.LagSeconds > 60`:            true,
+		`_ = control.CopyHealth{State: "late"}`: true,
+		`_ = shown.Health.State`:                false,
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 )
 
 // ids of the samples' appliances, in the form of certs.ID.
@@ -240,15 +241,15 @@ func (f *fake) join(_ context.Context, r control.JoinMesh) (control.Joined, erro
 func sampleProtection() []control.Protection {
 	verified := control.Copy{
 		Appliance: "nas-b", Pool: "tank", State: control.CopyIntact, AgeSeconds: new(124.0), VerifiedAt: before(time.Hour),
-		Health: control.CopyHealth{State: control.CopyCurrent},
+		Health: control.CopyHealth{State: copystate.Current},
 	}
 	offline := control.Copy{
 		Appliance: "nas-c", Pool: "vault", State: control.CopyIntact, AgeSeconds: new(14400.0),
 		Late: true, Offline: true, SeenAt: before(3 * time.Hour),
-		Health: control.CopyHealth{State: control.CopyLate, Reason: control.ReasonHolderOffline, Text: "nas-c is offline"},
+		Health: control.CopyHealth{State: copystate.Late, Reason: copystate.ReasonHolderOffline, Text: "nas-c is offline"},
 	}
 	damaged := control.Copy{Appliance: "nas-a", Pool: "tank", State: "damaged", AgeSeconds: new(60.0)}
-	damaged.Health = control.CopyHealth{State: control.CopyDamaged, Reason: control.ReasonCorrupt}
+	damaged.Health = control.CopyHealth{State: copystate.Damaged, Reason: copystate.ReasonCorrupt}
 	return []control.Protection{
 		{Appliance: "nas-a", Share: "photos", State: "safe", IntactCopies: 2, Copies: []control.Copy{verified, offline}},
 		{

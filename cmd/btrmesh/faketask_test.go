@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 )
 
 // vmProgress returns the active run of the samples.
@@ -38,20 +39,20 @@ func sampleTasks() []control.Task {
 		{
 			Name: "photos-nas-b", Share: "photos", Pool: "tank", Target: "nas-b", TargetPool: "tank",
 			TaskSettings: control.TaskSettings{EverySeconds: 300}, Enabled: true, LagSeconds: new(124.0),
-			State: control.StateOK, NextAt: sampleTime.Add(176 * time.Second), Health: control.CopyHealth{State: control.CopyCurrent},
+			State: control.StateOK, NextAt: sampleTime.Add(176 * time.Second), Health: control.CopyHealth{State: copystate.Current},
 			Last: lastRun(88, control.ResultOK, 124*time.Second),
 		},
 		{
 			Name: "vm-nas-b", Share: "vm", Pool: "tank", Target: "nas-b", TargetPool: "tank",
 			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(3960.0),
 			State: control.StateSending, Progress: &vm, Last: lastRun(411, control.ResultOK, 59*time.Minute),
-			Health: control.CopyHealth{State: control.CopyCopying, Reason: control.ReasonCatchingUp},
+			Health: control.CopyHealth{State: copystate.Copying, Reason: copystate.ReasonCatchingUp},
 		},
 		{
 			Name: "photos-nas-c", Share: "photos", Pool: "tank", Target: "nas-c", TargetPool: "vault",
 			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(13200.0),
 			State: control.StateLate, Reason: "nas-c is offline", NextAt: sampleTime.Add(250 * time.Second),
-			Last: failed, Health: control.CopyHealth{State: control.CopyLate, Reason: control.ReasonHolderOffline, Text: "nas-c is offline"},
+			Last: failed, Health: control.CopyHealth{State: copystate.Late, Reason: copystate.ReasonHolderOffline, Text: "nas-c is offline"},
 		},
 		{
 			Name: "old-nas-b", Share: "old", Pool: "tank", Target: "nas-b", TargetPool: "tank",

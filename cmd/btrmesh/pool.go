@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/text/say"
 )
@@ -188,7 +189,7 @@ func (s *session) targetsCell(share control.Share) cell {
 			place = s.place(t.Appliance + ":" + t.Pool)
 		}
 		state := string(t.State)
-		if t.Health.State.IsProblem() || t.Health.State == control.CopyPaused {
+		if t.Health.State.IsProblem() || t.Health.State == copystate.Paused {
 			state = say.CopyWord(t.Health.State)
 		}
 		appliances = append(appliances, t.Appliance+" "+state)

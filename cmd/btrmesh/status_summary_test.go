@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/state/task"
 )
 
@@ -24,7 +25,7 @@ func healthyMesh(members, pools, shares int) control.Status {
 		p := control.Protection{Appliance: "nas-0", Pool: "tank", Share: fmt.Sprint("share-", i), State: "safe"}
 		for pool := range pools {
 			c := control.Copy{Appliance: fmt.Sprint("nas-", i%members), Pool: fmt.Sprint("pool", pool), State: control.CopyIntact}
-			c.Health.State = control.CopyCurrent
+			c.Health.State = copystate.Current
 			p.Copies = append(p.Copies, c)
 			st.Send = append(st.Send, control.Task{
 				Share: p.Share, Pool: p.Pool, Target: c.Appliance, TargetPool: c.Pool, Enabled: true, State: control.StateOK,
@@ -43,7 +44,7 @@ func TestSummary_FitsFortyLines(t *testing.T) {
 	}{{2, 1, "nas-1:pool0     100"}, {30, 1, "nas-9:pool0"}, {30, 3, "more: "}} {
 		st := healthyMesh(c.members, c.pools, 200)
 		if c.pools > 1 {
-			st.Protection[199].Copies[0].Health.State = control.CopyUnknown
+			st.Protection[199].Copies[0].Health.State = copystate.Unknown
 		}
 		text := s.summary(st)
 		if strings.Count(text, "\n") >= 40 || !strings.HasPrefix(text, "all 200") || !strings.Contains(text, c.want) {

@@ -19,7 +19,6 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 )
 
@@ -147,7 +146,8 @@ func (h *history) planTrial(ctx context.Context, dir string) (trial, error) {
 		below := filetree.Range{Dir: h.path, Recursive: true}
 		found, err := held.Store.Search(ctx, SearchQuery{Snapshots: []btrfs.UUID{s.origin}, Range: below, Limit: trialEntries})
 		if err != nil {
-			return trial{}, fail.NoReadableCopy(h.subject(), []phrase.Text{phrase.Sprintf("the copy on %s failed: %v", held, err)})
+			return trial{}, fail.NoReadableCopy(h.subject(),
+				[]phrase.Text{phrase.Sprintf("the copy on %s failed: %v", phrase.PlaceAt(held.String()), err)})
 		}
 		candidates = nil
 		for _, m := range found {
@@ -167,7 +167,7 @@ func (h *history) planTrial(ctx context.Context, dir string) (trial, error) {
 		return trial{address: path.Join(h.share.Addresses[0], file.Entry.Path), to: to, file: file, source: source}, nil
 	}
 	return trial{}, problem.Errorf(problem.CodeFileNotFound, "the copy of %s on %s has no file of up to %s that is still in the share.",
-		h.subject(), held, quantity.IEC.Size(maxTrialBytes))
+		h.subject(), phrase.PlaceAt(held.String()), phrase.Size(maxTrialBytes))
 }
 
 // hasLiveFile reports whether an absolute path is a regular file in a real directory of the live share.

@@ -6,6 +6,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -43,5 +44,5 @@ func (a *API) judgeSynced(ended []tasks.Syncing, copies []control.SyncCopy, asse
 
 // protectsNothing reports whether the share cannot be restored from a copy once its disk is lost.
 func protectsNothing(h control.CopyHealth) bool {
-	return h.State == control.CopyDamaged || h.Reason == control.ReasonSameDisk || h.Reason == control.ReasonInMemory
+	return h.State == copystate.Damaged || h.Reason == copystate.ReasonSameDisk || h.Reason == copystate.ReasonInMemory
 }

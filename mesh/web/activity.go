@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/say"
 )
 
@@ -90,7 +91,7 @@ func (l locale) workOfTasks(tasks []control.Task) (running, waiting []activeWork
 			w.Text = "Copying " + w.Text
 			w.Cancel = t.Name
 			running = append(running, w)
-		case t.Enabled && state.Tone != good && state != copyStandings[control.CopyAway]:
+		case t.Enabled && state.Tone != good && state != copyStandings[copystate.Away]:
 			w.Text = state.Word + ": " + w.Text
 			waiting = append(waiting, w)
 		}

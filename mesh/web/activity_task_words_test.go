@@ -12,9 +12,9 @@ func TestTaskNote_DoesNotDependOnTheWordsOfTheReason(t *testing.T) {
 	next := l.Now.Add(time.Hour)
 	for want, task := range map[string]control.Task{
 		"3rd in line":                         {Reason: "waits for other runs", QueuePosition: 3},
-		"A, b not in line":                    {Reason: "a, b not in line"},
+		"a, b not in line":                    {Reason: "a, b not in line"},
 		"Next in 1h":                          {Reason: "next in 1h", ReasonHasNextAt: true, NextAt: next},
-		"X; next try in " + l.Span(time.Hour): {Reason: "x", NextAt: next},
+		"x; next try in " + l.Span(time.Hour): {Reason: "x", NextAt: next},
 	} {
 		task.Enabled = true
 		if got := l.TaskNote(task); got != want {

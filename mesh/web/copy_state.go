@@ -6,36 +6,37 @@ import (
 
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/say"
 )
 
 // copyStandings translates the states of copies for every page.
-var copyStandings = map[control.CopyState]standing{
-	control.CopyCurrent:    {good, "Up to date"},
-	control.CopyCopying:    {busy, "Copying"},
-	control.CopyAway:       {idle, "Away"},
-	control.CopyPromoted:   {idle, "Failed over"},
-	control.CopyPaused:     {idle, "Paused"},
-	control.CopyIncomplete: {warn, "Incomplete"},
-	control.CopyUncounted:  {warn, "Uncounted"},
-	control.CopyUnknown:    {warn, "Unknown"},
-	control.CopyOrphaned:   {warn, "Orphaned"},
-	control.CopyLate:       {warn, "Late"},
-	control.CopyFailed:     {bad, "Failed"},
-	control.CopyMissing:    {bad, "Missing"},
-	control.CopyRefused:    {bad, "Refused"},
-	control.CopyDamaged:    {bad, "Damaged"},
+var copyStandings = map[copystate.State]standing{
+	copystate.Current:    {good, "Up to date"},
+	copystate.Copying:    {busy, "Copying"},
+	copystate.Away:       {idle, "Away"},
+	copystate.Promoted:   {idle, "Failed over"},
+	copystate.Paused:     {idle, "Paused"},
+	copystate.Incomplete: {warn, "Incomplete"},
+	copystate.Uncounted:  {warn, "Uncounted"},
+	copystate.Unknown:    {warn, "Unknown"},
+	copystate.Orphaned:   {warn, "Orphaned"},
+	copystate.Late:       {warn, "Late"},
+	copystate.Failed:     {bad, "Failed"},
+	copystate.Missing:    {bad, "Missing"},
+	copystate.Refused:    {bad, "Refused"},
+	copystate.Damaged:    {bad, "Damaged"},
 }
 
 // briefReasons explains a state where there is no room for a sentence.
-var briefReasons = map[control.CopyReason]string{
-	control.ReasonNoSpace: "no room", control.ReasonQuota: "over quota", control.ReasonNotGranted: "no access",
-	control.ReasonSameDisk: "same disk", control.ReasonInMemory: "in memory", control.ReasonKeyUnconfirmed: "key not confirmed",
-	control.ReasonHolderOffline: "offline", control.ReasonUnchecked: "not checked yet",
+var briefReasons = map[copystate.Reason]string{
+	copystate.ReasonNoSpace: "no room", copystate.ReasonQuota: "over quota", copystate.ReasonNotGranted: "no access",
+	copystate.ReasonSameDisk: "same disk", copystate.ReasonInMemory: "in memory", copystate.ReasonKeyUnconfirmed: "key not confirmed",
+	copystate.ReasonHolderOffline: "offline", copystate.ReasonUnchecked: "not checked yet",
 }
 
 // standingOf translates the state of a copy.
-func standingOf(state control.CopyState) standing {
+func standingOf(state copystate.State) standing {
 	return cmp.Or(copyStandings[state], standing{idle, say.Capital(string(state))})
 }
 
@@ -44,7 +45,7 @@ func taskStanding(t control.Task) standing {
 	switch {
 	case t.Progress != nil:
 		return standing{busy, "Copying"}
-	case t.Health.State == control.CopyPaused, t.ShowsHealth():
+	case t.Health.State == copystate.Paused, t.ShowsHealth():
 		return standingOf(t.Health.State)
 	}
 	return activityStanding(t.State)
@@ -54,13 +55,13 @@ func taskStanding(t control.Task) standing {
 func activityStanding(state control.State) standing {
 	switch state {
 	case control.StateOK:
-		return copyStandings[control.CopyCurrent]
+		return copyStandings[copystate.Current]
 	case control.StateSending:
 		return standing{busy, "Copying"}
 	case control.StateDisabled:
 		return standing{idle, "Off"}
 	default:
-		return standingOf(control.CopyState(state))
+		return standingOf(copystate.State(state))
 	}
 }
 
@@ -82,7 +83,7 @@ func (locale) TaskMark(t control.Task) template.HTML { return taskStanding(t).Ma
 func (locale) ReplicaMark(r control.Replica) template.HTML { return replicaStanding(r).Mark() }
 
 // CopyMark shows the state of a copy with its icon.
-func (locale) CopyMark(state control.CopyState) template.HTML { return standingOf(state).Mark() }
+func (locale) CopyMark(state copystate.State) template.HTML { return standingOf(state).Mark() }
 
 // placeColumn is a pool that holds copies.
 type placeColumn struct{ Appliance, Pool string }
@@ -106,19 +107,19 @@ func (l locale) copyCellOf(c control.Copy, run *control.Run) copyCell {
 	if c.AgeSeconds != nil {
 		age = l.Ago(l.Now.Add(-quantity.Seconds(*c.AgeSeconds)))
 	}
-	isFirst := c.Health.Reason == control.ReasonFirstCopy
+	isFirst := c.Health.Reason == copystate.ReasonFirstCopy
 	switch {
-	case c.Health.State == control.CopyCurrent:
+	case c.Health.State == copystate.Current:
 		cell.Text = age
-	case c.Health.State == control.CopyCopying && run != nil:
+	case c.Health.State == copystate.Copying && run != nil:
 		if done, isKnown := run.Fraction(); isKnown {
 			cell.Text += ", " + l.Number(int64(100*done)) + "%"
 		}
 	case isFirst:
 		cell.Tone = idle
 		cell.Text = "No copy yet"
-	case c.AgeSeconds == nil, c.Health.State == control.CopyPromoted:
-	case c.Health.State == control.CopyLate:
+	case c.AgeSeconds == nil, c.Health.State == copystate.Promoted:
+	case c.Health.State == copystate.Late:
 		cell.Text += ", " + age
 	default:
 		cell.Text += ", as of " + age

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/sharecount"
 	"btrmesh/mesh/web/remedy"
@@ -137,7 +138,7 @@ func (l locale) withTaskTitle(text phrase.Text, about control.Condition, tasks [
 // heldFor returns the index in st.Receive of a replica from an appliance that could be failed over, or -1.
 func heldFor(appliance string, st control.Status) int {
 	return slices.IndexFunc(st.Receive, func(r control.Replica) bool {
-		return r.Source == appliance && r.Health.State != control.CopyPromoted
+		return r.Source == appliance && r.Health.State != copystate.Promoted
 	})
 }
 

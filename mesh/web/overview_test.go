@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/internal/hint"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/say"
 )
@@ -25,7 +26,7 @@ func statusOf(shares, places int) (st control.Status) {
 		name := fmt.Sprintf("share-%03d", i)
 		p := control.Protection{Appliance: "nas-a", Pool: "tank", Share: name, State: "safe"}
 		for place := range places {
-			current := control.CopyHealth{State: control.CopyCurrent}
+			current := control.CopyHealth{State: copystate.Current}
 			p.Copies = append(p.Copies, control.Copy{Appliance: fmt.Sprint("nas-", place), Health: current, AgeSeconds: new(300.0)})
 		}
 		st.Protection = append(st.Protection, p)
@@ -40,7 +41,7 @@ func TestOverview_SumsUpManyShares(t *testing.T) {
 		for i := 480; i < 500; i++ {
 			st.Protection[i].State = "late"
 			st.Protection[i].Level = control.Degraded
-			st.Protection[i].Copies[1].Health.State = control.CopyLate
+			st.Protection[i].Copies[1].Health.State = copystate.Late
 		}
 		st.Protection[499].Level = control.Critical
 		got := renderOverview(t, st)

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
 )
@@ -90,7 +91,7 @@ func (p storagePlace) isFull() bool {
 }
 
 func lacksRoom(t control.Task) bool {
-	return t.Health.Reason == control.ReasonNoSpace || t.Health.Reason == control.ReasonQuota
+	return t.Health.Reason == copystate.ReasonNoSpace || t.Health.Reason == copystate.ReasonQuota
 }
 
 // Icon returns the symbol of the place's kind.

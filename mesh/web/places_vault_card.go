@@ -6,6 +6,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 )
 
 // vaultStanding translates the state of a vault.
@@ -91,7 +92,7 @@ func remoteVaultPlace(host control.Appliance, pool string, st control.Status) st
 	for _, share := range held {
 		copies = append(copies, seq.Filter(share.Copies, isHere)...)
 	}
-	isFor := func(reason control.CopyReason) func(control.Copy) bool {
+	isFor := func(reason copystate.Reason) func(control.Copy) bool {
 		return func(c control.Copy) bool { return c.Health.Reason == reason }
 	}
 	state := standing{idle, "No copy yet"}
@@ -99,10 +100,10 @@ func remoteVaultPlace(host control.Appliance, pool string, st control.Status) st
 	case host.State != control.Online:
 		state = standing{warn, "Offline"}
 		p.Absent = true
-	case slices.ContainsFunc(copies, isFor(control.ReasonPlaceUnavailable)):
+	case slices.ContainsFunc(copies, isFor(copystate.ReasonPlaceUnavailable)):
 		state = vaultStanding(control.VaultUnavailable)
 		p.Absent = true
-	case slices.ContainsFunc(copies, isFor(control.ReasonKeyUnconfirmed)):
+	case slices.ContainsFunc(copies, isFor(copystate.ReasonKeyUnconfirmed)):
 		state = vaultStanding(control.VaultUnconfirmed)
 	case len(copies) > 0:
 		state = vaultStanding(control.VaultOK)

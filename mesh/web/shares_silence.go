@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 )
 
 // sortSilences separates the places that deserve a warning from the disks that are away as planned. It drops the places
@@ -12,7 +13,7 @@ import (
 func sortSilences(family []subject, all []problem.Silence) (unexpected, away []problem.Silence) {
 	for _, one := range all {
 		copies := copiesIn(family, one)
-		isExpected := func(c control.Copy) bool { return c.Health.State != control.CopyAway }
+		isExpected := func(c control.Copy) bool { return c.Health.State != copystate.Away }
 		isTroubled := func(c control.Copy) bool { return c.Health.State.IsProblem() }
 		switch {
 		case one.Incomplete:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/say"
 )
 
@@ -21,7 +22,7 @@ var problemWords = map[string]string{
 func problemOf(p control.Protection) (word string, t tone) {
 	word = cmp.Or(problemWords[p.State], say.Capital(strings.ReplaceAll(p.State, "_", " ")))
 	lacksPart := len(p.Omits) > 0 ||
-		slices.ContainsFunc(p.Copies, func(c control.Copy) bool { return c.Health.Reason == control.ReasonMissingParts })
+		slices.ContainsFunc(p.Copies, func(c control.Copy) bool { return c.Health.Reason == copystate.ReasonMissingParts })
 	if p.State == "incomplete" && !lacksPart { // its copies are whole, and a nested subvolume has a problem of its own
 		word = "Partly at risk"
 	}

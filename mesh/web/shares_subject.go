@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/state/task"
 )
 
@@ -114,7 +115,7 @@ type standing struct {
 func (of subject) Standing() standing {
 	p, moved := of.Protection, of.movedTasks()
 	switch {
-	case of.Replica != nil && of.Replica.Health.State.Compare(control.CopyCopying) > 0 && (p == nil || p.State != stateMassChange):
+	case of.Replica != nil && of.Replica.Health.State.Compare(copystate.Copying) > 0 && (p == nil || p.State != stateMassChange):
 		return standingOf(of.Replica.Health.State)
 	case p != nil && p.Level != "":
 		word, t := problemOf(*p)

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/timeline"
@@ -79,7 +80,7 @@ func timelineCardOf(points restorePoints, places []sharePlace, files fileBrowser
 	card.Chart = timeline.Lay(layoutPoints(history, places), len(places), last-selected, points.Now)
 	for i, p := range places {
 		label := laneLabel{Y: card.Lanes[i], Text: shortened(p.Name, maxLaneLabel), IsVault: p.IsVault()}
-		if p.Copy != nil && p.Copy.Health.State != control.CopyCurrent && !slices.ContainsFunc(history, p.has) {
+		if p.Copy != nil && p.Copy.Health.State != copystate.Current && !slices.ContainsFunc(history, p.has) {
 			label.Unlisted = string(p.Copy.Health.State)
 		}
 		if label.IsVault {

@@ -5,7 +5,7 @@ package monitor
 import (
 	"testing"
 
-	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/test/support/lab"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/vault/recoverykey"
@@ -15,7 +15,7 @@ import (
 func TestCopyState_FullVaultIsRefusedInEveryOutput(t *testing.T) {
 	disk := lab.MountExt4(t, "48M")
 	full := copyStateCase{
-		want: control.CopyRefused, reason: control.ReasonNoSpace, word: "Refused",
+		want: copystate.Refused, reason: copystate.ReasonNoSpace, word: "Refused",
 		start: func(c *oneCopy) {
 			c.addVault(disk, recoverykey.New().Text())
 			c.protect()

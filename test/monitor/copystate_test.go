@@ -14,6 +14,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -181,7 +182,7 @@ func (c *oneCopy) statesIn(m *meshtest.Member, st control.Status) map[string]con
 	metrics, err := m.Daemon.Metrics.Text(m.Ctx())
 	m.Check(err)
 	if labels := copyMetric.FindStringSubmatch(metrics); labels != nil {
-		states["metrics"] = control.CopyHealth{State: control.CopyState(labels[2]), Reason: control.CopyReason(labels[1])}
+		states["metrics"] = control.CopyHealth{State: copystate.State(labels[2]), Reason: copystate.Reason(labels[1])}
 	}
 	for _, r := range st.Receive {
 		states["replica list"] = r.Health
@@ -200,7 +201,7 @@ func (c *oneCopy) statesIn(m *meshtest.Member, st control.Status) map[string]con
 }
 
 // wantWords checks the terminal's lines and the pages.
-func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control.CopyState, word string) {
+func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state copystate.State, word string) {
 	var lines []string
 	if places := say.Places(st); len(places) == 1 {
 		lines = append(lines, places[0].Text)
@@ -213,25 +214,25 @@ func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control
 		pages = append(pages, "/receive", "/receive/"+r.Address)
 	}
 	for _, v := range st.Vaults {
-		if state != control.CopyLate && state != control.CopyUncounted { // it says why: it is unavailable, or unconfirmed
+		if state != copystate.Late && state != copystate.Uncounted { // it says why: it is unavailable, or unconfirmed
 			lines = append(lines, say.VaultState(v))
 		}
 	}
 	if m == c.a {
 		pages = append(pages, "/send", "/pools", "/tasks/"+c.task, "/shares/tank:photos")
 	}
-	isUpdated := state != control.CopyPaused && state != control.CopyPromoted
+	isUpdated := state != copystate.Paused && state != copystate.Promoted
 	isPlace := isUpdated || c.kind != onDisk // only a task that runs makes another member's disk a place
 	if m == c.a && isPlace {
 		pages = append(pages, c.page)
 	}
-	if m == c.a && state != control.CopyPaused && state != control.CopyCopying { // the task is disabled, or shows its progress
+	if m == c.a && state != copystate.Paused && state != copystate.Copying { // the task is disabled, or shows its progress
 		lines = append(lines, say.Style{}.Task(st.Send[0]))
 	}
-	if state == control.CopyRefused {
+	if state == copystate.Refused {
 		pages = append(pages, "/places")
 	}
-	if state == control.CopyRefused && m == c.b && c.holder == c.b {
+	if state == copystate.Refused && m == c.b && c.holder == c.b {
 		pages = append(pages, "/receive?failed=yes")
 	}
 	for _, line := range lines {
@@ -245,7 +246,7 @@ func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control
 		text := meshtest.Text(m.T, page)
 		isOverviewOfShares := path == "/" || strings.HasPrefix(path, "/shares") // these show the age of a current copy
 		isListed := len(st.Receive) > 0 || m == c.a || path != "/shares"
-		if isListed && !strings.Contains(text, word) && (state != control.CopyCurrent || !isOverviewOfShares) {
+		if isListed && !strings.Contains(text, word) && (state != copystate.Current || !isOverviewOfShares) {
 			m.T.Errorf("on %s, %s lacks %q: %s", m.Name, path, word, text)
 		}
 		for _, card := range strings.Split(page, `<section class="card cause`)[1:] {
@@ -254,7 +255,7 @@ func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state control
 				m.T.Errorf("a card of %s has %d buttons: %s", m.Name, n, card)
 			}
 		}
-		if state != control.CopyCurrent && (strings.Contains(text, "Up to date") || strings.Contains(text, "replicated yet")) {
+		if state != copystate.Current && (strings.Contains(text, "Up to date") || strings.Contains(text, "replicated yet")) {
 			m.T.Errorf("on %s, %s says: %s", m.Name, path, text)
 		}
 	}

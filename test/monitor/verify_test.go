@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/stream/wire"
 	"btrmesh/test/support/meshtest"
 )
@@ -44,7 +45,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 			t.Fatalf("compared with another file: %+v %v", o, o.Error)
 		}
 		if all, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || all[0].State != control.StateFailed ||
-			all[0].VerifiedAt.IsZero() || all[0].Health.State != control.CopyDamaged {
+			all[0].VerifiedAt.IsZero() || all[0].Health.State != copystate.Damaged {
 			t.Errorf("the replica is %+v (%v)", all, err)
 		}
 		b.Volume.CorruptReads(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/test/support/meshtest"
 )
@@ -52,7 +53,7 @@ func TestVerify_SourceKnowsTheDamageAtOnce(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		b.Volume.CorruptReads(meshtest.Overwrite("one"))
 		wantProofs(a, "photos", "photos nas-b:tank damaged")
-		if got := a.Shown(task).Health; got.State != control.CopyDamaged {
+		if got := a.Shown(task).Health; got.State != copystate.Damaged {
 			a.T.Errorf("the copy is %+v", got)
 		}
 	})

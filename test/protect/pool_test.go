@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
@@ -29,7 +30,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		b.Volume = meshtest.NewVolume(b.Fake)
 		b.Start()
 		time.Sleep(3 * time.Minute)
-		a.WantState(task, control.State(control.CopyUnknown), "unavailable") // the old disk may come back
+		a.WantState(task, control.State(copystate.Unknown), "unavailable") // the old disk may come back
 		b.WantWarning(control.Degraded, "pool tank is not mounted: another file system is at /fake/tank")
 
 		plan, err := b.AdoptPool(b.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
@@ -37,7 +38,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 			t.Errorf("plan is %+v, %v", plan.Plan, err)
 		}
 		time.Sleep(3 * time.Minute)
-		a.WantState(task, control.State(control.CopyUnknown), "unavailable") // nothing was changed
+		a.WantState(task, control.State(copystate.Unknown), "unavailable") // nothing was changed
 		for _, unchanged := range []bool{false, true} {
 			if done, err := b.AdoptPool(b.Ctx(), control.AdoptPool{Pool: "tank"}); err != nil ||
 				done.Unchanged != unchanged {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/meshtest"
 )
@@ -77,7 +78,7 @@ func TestRelay_LagIsRelativeToReplica(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.WantState(task, control.StateOK, "")
 		if there, err := c.Replicas(c.Ctx(), control.Where{}); err != nil || len(there) != 1 ||
-			there[0].Health.Reason != control.ReasonSourceOffline || *there[0].LagSeconds > 120 {
+			there[0].Health.Reason != copystate.ReasonSourceOffline || *there[0].LagSeconds > 120 {
 			f.T.Errorf("nas-c has %+v, %v", there, err)
 		}
 	})

@@ -49,7 +49,7 @@ func TestRecoveryTest_JudgesEachPlaceAlone(t *testing.T) {
 		for _, pack := range packs {
 			a.Check(os.Remove(pack))
 		}
-		meshtest.WantError(a.T, a.TryRecoveryTest(everything).Error, problem.CodeRunFailed, "nas-a:vault/usb did not pass")
+		meshtest.WantError(a.T, a.TryRecoveryTest(everything).Error, problem.CodeRunFailed, "usb did not pass")
 		last := a.Overview().RecoveryTests
 		if len(last) != 2 || last[0].FailedAt.IsZero() || last[0].PassedAt.IsZero() || !last[1].FailedAt.IsZero() {
 			a.T.Errorf("status has %+v", last)

@@ -28,7 +28,7 @@ func TestRecover_OnlyNamesAVaultThatHasJustLeft(t *testing.T) {
 		a.Check(os.Rename(red.Dir, red.Dir+".away"))
 		a.Start()
 		plan := previewOf(a, everything)
-		if len(plan.Gaps) > 0 || !strings.Contains(strings.Join(plan.Warnings.Strings(), "\n"), "nas-a:vault/red is unplugged") {
+		if len(plan.Gaps) > 0 || !strings.Contains(strings.Join(plan.Warnings.Strings(), "\n"), "red is unplugged") {
 			a.T.Errorf("the plan has the gaps %+v and the warnings %q", plan.Gaps, plan.Warnings)
 		}
 		a.MustRecover(everything)

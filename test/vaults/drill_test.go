@@ -52,7 +52,7 @@ func wantOtherTip(m *meshtest.Member, command string, warnings any, snapshot, pl
 //test:race
 func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 	withDrill(t, func(a, b, _ *meshtest.Member, v meshtest.Vault, drill string) {
-		const vault = "nas-a:vault/usb"
+		const vault = "usb"
 		work := a.Shown("photos-nas-b").Base
 		a.ReplaceDisk()
 		_, err := a.AddVault(a.Ctx(), control.AddVault{Name: "usb", Location: v.Dir, TakeOver: true})
@@ -101,7 +101,7 @@ func TestDrill_FailoverNamesTheOtherTip(t *testing.T) {
 		for _, dry := range []bool{true, false} {
 			var last control.ShareOperation
 			b.Check(b.Failover(b.Ctx(), control.TakeOver{All: true, From: a.Name, Dry: control.Dry{DryRun: dry}}, meshtest.LastOf(&last)))
-			wantOtherTip(b, "failover", b.Succeeds(last).Shares[0].Warnings, drill, "nas-a:vault/usb")
+			wantOtherTip(b, "failover", b.Succeeds(last).Shares[0].Warnings, drill, "usb")
 		}
 		b.WantFile("photos", "one", "work")
 	})
@@ -118,10 +118,10 @@ func TestDrill_RecoveryReturnsTheWorkAndNamesTheOtherTip(t *testing.T) {
 		fresh.Check(err)
 		plan, err := fresh.RecoveryPlan(fresh.Ctx(), control.Recover{})
 		fresh.Check(err)
-		wantOtherTip(fresh, "the plan", plan.Warnings, drill, "nas-d:vault/usb")
+		wantOtherTip(fresh, "the plan", plan.Warnings, drill, "usb")
 		var last control.Operation
 		fresh.Check(fresh.Recover(fresh.Ctx(), control.Recover{}, keepLast(&last)))
-		wantOtherTip(fresh, "recover", last.Warning, drill, "nas-d:vault/usb")
+		wantOtherTip(fresh, "recover", last.Warning, drill, "usb")
 		fresh.WantFile("photos", "one", "work")
 	})
 }

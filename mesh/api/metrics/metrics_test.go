@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/mesh/api/metrics"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -36,7 +37,7 @@ func status(context.Context, control.StatusRequest) (control.Status, error) {
 			},
 		},
 		Protection: []control.Protection{{Appliance: "nas-a", Pool: "tank", Share: "photos", IntactCopies: 1, Copies: []control.Copy{
-			{Appliance: "nas-b", Pool: "tank", Health: control.CopyHealth{State: control.CopyLate}},
+			{Appliance: "nas-b", Pool: "tank", Health: control.CopyHealth{State: copystate.Late}},
 		}}},
 		Warnings: []control.Condition{{Code: "clock.jumped", Level: control.Degraded, Subject: "nas-b"}},
 		Pools: []control.Pool{

@@ -49,7 +49,7 @@ type Copy struct {
 	Late       bool       `json:"late,omitempty"`
 	Offline    bool       `json:"offline,omitempty"` // the holder or its disk is unavailable
 	Away       bool       `json:"away,omitempty"`    // it is on a rotating disk that is unplugged; Late then means overdue
-	Stopped    bool       `json:"stopped,omitempty"` // its state is CopyPaused
+	Stopped    bool       `json:"stopped,omitempty"` // its state is copystate.Paused
 	SeenAt     time.Time  `json:"seen_at,omitzero"`
 	VerifiedAt time.Time  `json:"verified_at,omitzero"`
 	OldestAt   time.Time  `json:"oldest_at,omitzero"` // of its oldest intact snapshot

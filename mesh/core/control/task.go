@@ -9,13 +9,14 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/state/task"
 )
 
 // State is the one-word status of a task or replica.
 type State string
 
-// The states. A task or replica whose copy has a problem takes its CopyState instead of StateOK.
+// The states. A task or replica whose copy has a problem takes its copystate.State instead of StateOK.
 // More may be added, so clients should display unknown ones as they are.
 const (
 	StateOK        State = "ok"
@@ -90,7 +91,7 @@ type Task struct {
 // ShowsHealth reports whether the state of the copy says more than that of the task: no run is active, and the copy has a problem
 // or was promoted.
 func (t Task) ShowsHealth() bool {
-	isStuck := t.Health.State.IsProblem() || t.Health.State == CopyPromoted && t.Enabled
+	isStuck := t.Health.State.IsProblem() || t.Health.State == copystate.Promoted && t.Enabled
 	return t.Progress == nil && isStuck && State(t.Health.State) != t.State
 }
 

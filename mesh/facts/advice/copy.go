@@ -6,7 +6,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -17,9 +17,9 @@ func (a Adviser) ForCause(p health.Protection) hint.List {
 		switch {
 		case c.IsRefusedByHolder():
 			return a.ForRefusal(c.Writer)
-		case c.Health.Reason == control.ReasonSourceOff:
+		case c.Health.Reason == copystate.ReasonSourceOff:
 			return a.allOn(p.Share.Appliance, hint.ServiceOn)
-		case c.Health.Reason == control.ReasonHolderOff:
+		case c.Health.Reason == copystate.ReasonHolderOff:
 			return a.allOn(c.ID.Holder, hint.ServiceOn)
 		}
 	}
@@ -31,11 +31,11 @@ func (a Adviser) ForRefusal(t inventory.Task) hint.List {
 	allow := hint.PoolAllow.For(t.TargetPool, a.NameOf(t.Share.Appliance))
 	cure := hint.Space
 	switch {
-	case t.Fault.Reason == control.ReasonNotGranted:
+	case t.Fault.Reason == copystate.ReasonNotGranted:
 		cure = allow
 	case t.Fault.Quota != "":
 		cure = allow.With("--quota", t.Fault.Quota)
-	case t.Fault.Reason == control.ReasonQuota:
+	case t.Fault.Reason == copystate.ReasonQuota:
 		cure = allow.WithBlank("--quota", "SIZE")
 	}
 	return hint.List{a.on(t.Target, cure), a.on(t.Share.Appliance, hint.Status).Remark("for the other remedies")}

@@ -6,7 +6,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/loss"
@@ -166,7 +166,7 @@ func (p Protection) AllCopies() []Copy { return slices.Concat(p.Copies, p.Lackin
 
 // IsRefusedByHolder reports whether the holder of c can end its refusal.
 func (c Copy) IsRefusedByHolder() bool {
-	return c.Health.State == control.CopyRefused && c.Health.Reason.IsOfHolder()
+	return c.Health.State == copystate.Refused && c.Health.Reason.IsOfHolder()
 }
 
 // AwayCopies counts the copies whose places are away as planned. It is zero for a share that is at risk.
@@ -174,5 +174,5 @@ func (p Protection) AwayCopies() int {
 	if p.Severity != OK {
 		return 0
 	}
-	return len(seq.Filter(p.AllCopies(), func(c Copy) bool { return c.Health.State == control.CopyAway }))
+	return len(seq.Filter(p.AllCopies(), func(c Copy) bool { return c.Health.State == copystate.Away }))
 }

@@ -2,7 +2,7 @@ package health
 
 import (
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state/task"
@@ -10,8 +10,8 @@ import (
 
 // Standing is the state of a copy with its reason. This file alone derives it.
 type Standing struct {
-	State  control.CopyState
-	Reason control.CopyReason
+	State  copystate.State
+	Reason copystate.Reason
 }
 
 // judgeCopy returns the first finding about a copy of p that its place has reported: in its content, in its task, and then in its age.
@@ -23,11 +23,11 @@ func judgeCopy(inv *inventory.Inventory, p Protection, c Copy) Standing {
 	_, hasSource := inv.Member(p.Share.Appliance)
 	switch {
 	case !hasSource:
-		return Standing{control.CopyOrphaned, control.ReasonSourceRemoved}
+		return Standing{copystate.Orphaned, copystate.ReasonSourceRemoved}
 	case c.Inherited && !c.Archived && !hasWriter:
-		return Standing{control.CopyOrphaned, control.ReasonNotRecovered}
+		return Standing{copystate.Orphaned, copystate.ReasonNotRecovered}
 	case c.Archived && !hasWriter:
-		return Standing{control.CopyPaused, control.ReasonArchived}
+		return Standing{copystate.Paused, copystate.ReasonArchived}
 	}
 	if found, isStopped := judgeWriter(inv, c.Writer); hasWriter && isStopped {
 		return found
@@ -37,13 +37,13 @@ func judgeCopy(inv *inventory.Inventory, p Protection, c Copy) Standing {
 	case isOfEarlierSubvolume:
 		return judgeAwaited(inv, c.Writer)
 	case p.sharesDiskWith(inv, c.Copy):
-		return Standing{control.CopyUncounted, control.ReasonSameDisk}
+		return Standing{copystate.Uncounted, copystate.ReasonSameDisk}
 	case c.InMemory:
-		return Standing{control.CopyUncounted, control.ReasonInMemory}
+		return Standing{copystate.Uncounted, copystate.ReasonInMemory}
 	case c.State == inventory.Unconfirmed:
-		return Standing{control.CopyUncounted, control.ReasonKeyUnconfirmed}
+		return Standing{copystate.Uncounted, copystate.ReasonKeyUnconfirmed}
 	case c.State == inventory.Empty:
-		return Standing{control.CopyIncomplete, control.ReasonAllIgnored}
+		return Standing{copystate.Incomplete, copystate.ReasonAllIgnored}
 	}
 	return judgeAge(inv, p, c)
 }
@@ -53,12 +53,12 @@ func judgeIntegrity(integrity inventory.CopyState) (_ Standing, isUnusable bool)
 	case inventory.Intact, inventory.Unconfirmed, inventory.Empty:
 		return Standing{}, false
 	case inventory.Promoted:
-		return Standing{State: control.CopyPromoted}, true
+		return Standing{State: copystate.Promoted}, true
 	case inventory.Modified:
-		return Standing{control.CopyDamaged, control.ReasonModified}, true
+		return Standing{copystate.Damaged, copystate.ReasonModified}, true
 	case inventory.Damaged:
 	}
-	return Standing{control.CopyDamaged, control.ReasonCorrupt}, true
+	return Standing{copystate.Damaged, copystate.ReasonCorrupt}, true
 }
 
 // judgeWriter reports what keeps a task from updating its copy, whether or not the place is there.
@@ -66,19 +66,19 @@ func judgeWriter(inv *inventory.Inventory, t inventory.Task) (_ Standing, isStop
 	_, hasHolder := inv.Member(t.Target)
 	switch {
 	case t.Phase == task.Archived:
-		return Standing{control.CopyPaused, control.ReasonArchived}, true
+		return Standing{copystate.Paused, copystate.ReasonArchived}, true
 	case t.Phase == task.Disabled:
-		return Standing{control.CopyPaused, control.ReasonDisabled}, true
+		return Standing{copystate.Paused, copystate.ReasonDisabled}, true
 	case !t.Phase.Runs():
-		return Standing{control.CopyPaused, control.ReasonMoved}, true
+		return Standing{copystate.Paused, copystate.ReasonMoved}, true
 	case !hasHolder:
-		return Standing{control.CopyRefused, control.ReasonHolderRemoved}, true
+		return Standing{copystate.Refused, copystate.ReasonHolderRemoved}, true
 	case t.IsGone():
-		return Standing{control.CopyOrphaned, control.ReasonShareGone}, true
+		return Standing{copystate.Orphaned, copystate.ReasonShareGone}, true
 	case t.Fault.IsRefusal():
-		return Standing{control.CopyRefused, t.Fault.Reason}, true
+		return Standing{copystate.Refused, t.Fault.Reason}, true
 	case !t.Fault.IsZero():
-		return Standing{control.CopyFailed, t.Fault.Reason}, true
+		return Standing{copystate.Failed, t.Fault.Reason}, true
 	}
 	return Standing{}, false
 }
@@ -92,17 +92,17 @@ func judgeAwaited(inv *inventory.Inventory, t inventory.Task) Standing {
 	pool, _ := holder.Pool(t.TargetPool)
 	switch {
 	case inv.Missing(t):
-		return Standing{State: control.CopyMissing}
+		return Standing{State: copystate.Missing}
 	case inv.IsAway(t):
-		return Standing{control.CopyAway, absenceOf(inv, t)}
+		return Standing{copystate.Away, absenceOf(inv, t)}
 	case !holder.Online:
-		return Standing{control.CopyUnknown, control.ReasonHolderOffline}
+		return Standing{copystate.Unknown, copystate.ReasonHolderOffline}
 	case pool.Unplugged:
-		return Standing{control.CopyUnknown, control.ReasonPlaceUnavailable}
+		return Standing{copystate.Unknown, copystate.ReasonPlaceUnavailable}
 	case t.FirstCopy == inventory.Stalled:
-		return Standing{control.CopyLate, delayOf(inv, t.Share, t)}
+		return Standing{copystate.Late, delayOf(inv, t.Share, t)}
 	}
-	return Standing{control.CopyCopying, control.ReasonFirstCopy}
+	return Standing{copystate.Copying, copystate.ReasonFirstCopy}
 }
 
 // judgeAge judges an intact copy whose task, if it has one, can run.
@@ -111,25 +111,25 @@ func judgeAge(inv *inventory.Inventory, p Protection, c Copy) Standing {
 	isCatchingUp := (c.excused || c.Writer.FirstCopy == inventory.Advancing) && !c.behind
 	switch {
 	case c.IsOverdue():
-		return Standing{control.CopyLate, control.ReasonOverdue}
+		return Standing{copystate.Late, copystate.ReasonOverdue}
 	case c.Away:
-		return Standing{control.CopyAway, absenceOf(inv, c.Writer)}
+		return Standing{copystate.Away, absenceOf(inv, c.Writer)}
 	case isLate && isCatchingUp && isOnline(inv, p.Share):
-		return Standing{control.CopyCopying, control.ReasonCatchingUp}
+		return Standing{copystate.Copying, copystate.ReasonCatchingUp}
 	case isLate && c.Offline:
-		return Standing{control.CopyLate, silenceOf(inv, c)}
+		return Standing{copystate.Late, silenceOf(inv, c)}
 	case isLate:
 		reason := delayOf(inv, p.Share, c.Writer)
-		if reason == control.ReasonNoRun && c.behind {
-			reason = control.ReasonBehind
+		if reason == copystate.ReasonNoRun && c.behind {
+			reason = copystate.ReasonBehind
 		}
-		return Standing{control.CopyLate, reason}
+		return Standing{copystate.Late, reason}
 	case c.Offline:
-		return Standing{control.CopyUnknown, silenceOf(inv, c)}
+		return Standing{copystate.Unknown, silenceOf(inv, c)}
 	case len(c.Missing) > 0:
-		return Standing{control.CopyIncomplete, control.ReasonMissingParts}
+		return Standing{copystate.Incomplete, copystate.ReasonMissingParts}
 	}
-	return Standing{State: control.CopyCurrent}
+	return Standing{State: copystate.Current}
 }
 
 func isOnline(inv *inventory.Inventory, share inventory.ShareID) bool {
@@ -138,42 +138,42 @@ func isOnline(inv *inventory.Inventory, share inventory.ShareID) bool {
 }
 
 // absenceOf says how the place of t is away.
-func absenceOf(inv *inventory.Inventory, t inventory.Task) control.CopyReason {
+func absenceOf(inv *inventory.Inventory, t inventory.Task) copystate.Reason {
 	if inv.IsAsleep(t) {
-		return control.ReasonAsleep
+		return copystate.ReasonAsleep
 	}
-	return control.ReasonUnplugged
+	return copystate.ReasonUnplugged
 }
 
 // silenceOf says why nothing confirms an offline copy.
-func silenceOf(inv *inventory.Inventory, c Copy) control.CopyReason {
+func silenceOf(inv *inventory.Inventory, c Copy) copystate.Reason {
 	holder, _ := inv.Member(c.ID.Holder)
 	pool, _ := holder.Pool(c.PoolName)
 	switch {
 	case !holder.Online:
-		return control.ReasonHolderOffline
+		return copystate.ReasonHolderOffline
 	case !pool.Complete:
-		return control.ReasonPlaceUnavailable
+		return copystate.ReasonPlaceUnavailable
 	case model.IsVault(c.PoolName):
-		return control.ReasonUnchecked
+		return copystate.ReasonUnchecked
 	}
-	return control.ReasonNoReport
+	return copystate.ReasonNoReport
 }
 
 // delayOf says why a share is not sent to a place that is there. writer may be zero.
-func delayOf(inv *inventory.Inventory, share inventory.ShareID, writer inventory.Task) control.CopyReason {
+func delayOf(inv *inventory.Inventory, share inventory.ShareID, writer inventory.Task) copystate.Reason {
 	isOff := func(m inventory.Member) bool { return !m.At.IsZero() && !m.ServiceOn }
 	source, _ := inv.Member(share.Appliance)
 	holder, _ := inv.Member(writer.Target)
 	switch {
 	case !source.Online:
-		return control.ReasonSourceOffline
+		return copystate.ReasonSourceOffline
 	case isOff(source):
-		return control.ReasonSourceOff
+		return copystate.ReasonSourceOff
 	case isOff(holder):
-		return control.ReasonHolderOff
+		return copystate.ReasonHolderOff
 	case writer.Drift == inventory.Unreadable:
-		return control.ReasonSourceUnreadable
+		return copystate.ReasonSourceUnreadable
 	}
-	return control.ReasonNoRun
+	return copystate.ReasonNoRun
 }

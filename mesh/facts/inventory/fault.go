@@ -8,53 +8,53 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
-	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/state"
 )
 
 // Fault is a failure of a task that does not end by waiting. The zero value means none.
 type Fault struct {
-	Reason control.CopyReason `json:"reason"`
-	Text   phrase.Text        `json:"text,omitempty"`
-	Quota  string             `json:"-"` // that would take the run; known only to the two appliances themselves
+	Reason copystate.Reason `json:"reason"`
+	Text   phrase.Text      `json:"text,omitempty"`
+	Quota  string           `json:"-"` // that would take the run; known only to the two appliances themselves
 }
 
 // IsZero reports whether there is no fault.
 func (f Fault) IsZero() bool { return f.Reason == "" }
 
 // IsRefusal reports whether every retry fails until the owner acts.
-func (f Fault) IsRefusal() bool { return !f.IsZero() && f.Reason != control.ReasonRunFailed }
+func (f Fault) IsRefusal() bool { return !f.IsZero() && f.Reason != copystate.ReasonRunFailed }
 
 // FaultOf classifies the failure of a run.
 func FaultOf(failed state.Run) Fault {
 	return Fault{Reason: reasonOf(failed), Text: runs.ReasonOf(failed), Quota: failed.Args["enough"]}
 }
 
-func reasonOf(failed state.Run) control.CopyReason {
+func reasonOf(failed state.Run) copystate.Reason {
 	switch failed.Code {
 	case problem.CodeNoSpace, problem.CodeQuotaExceeded:
 		if failed.Args["full"] != "" {
-			return control.ReasonSourceFull
+			return copystate.ReasonSourceFull
 		}
 		if failed.Code == problem.CodeQuotaExceeded && failed.Args["enough"] != "" {
-			return control.ReasonQuota
+			return copystate.ReasonQuota
 		}
-		return control.ReasonNoSpace
+		return copystate.ReasonNoSpace
 	case problem.CodeNotGranted:
-		return control.ReasonNotGranted
+		return copystate.ReasonNotGranted
 	case problem.CodePoolNotFound:
-		return control.ReasonNoPool
+		return copystate.ReasonNoPool
 	case problem.CodeNoCommonSnapshot:
-		return control.ReasonNoBase
+		return copystate.ReasonNoBase
 	case problem.CodeReplicaModified:
-		return control.ReasonModified
+		return copystate.ReasonModified
 	case problem.CodeReplicaPromoted:
-		return control.ReasonPromoted
+		return copystate.ReasonPromoted
 	case problem.CodePeerRemoved:
-		return control.ReasonHolderRemoved
+		return copystate.ReasonHolderRemoved
 	}
-	return control.ReasonRunFailed
+	return copystate.ReasonRunFailed
 }
 
 // StandingFailure returns the failed run of t that no successful one has followed.
@@ -81,7 +81,7 @@ func (svc *Service) faultOf(t state.Task) Fault {
 			return last, err
 		})
 		if err != nil {
-			return Fault{Reason: control.ReasonRunFailed, Text: phrase.Of(err.Error())}
+			return Fault{Reason: copystate.ReasonRunFailed, Text: phrase.Of(err.Error())}
 		}
 		if fault := FaultOf(last); fault.IsRefusal() {
 			return fault
@@ -90,7 +90,7 @@ func (svc *Service) faultOf(t state.Task) Fault {
 	failed, stands, err := svc.StandingFailure(t)
 	switch {
 	case err != nil:
-		return Fault{Reason: control.ReasonRunFailed, Text: phrase.Of(err.Error())}
+		return Fault{Reason: copystate.ReasonRunFailed, Text: phrase.Of(err.Error())}
 	case stands:
 		return FaultOf(failed)
 	}

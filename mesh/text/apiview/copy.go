@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -18,23 +19,23 @@ func (svc *Service) CopyHealth(c health.Copy) control.CopyHealth {
 }
 
 // fixedReasons explains the reasons that name no appliance.
-var fixedReasons = map[control.CopyReason]string{
-	control.ReasonFirstCopy:        "its first copy is not complete yet",
-	control.ReasonCatchingUp:       "it is catching up",
-	control.ReasonUnplugged:        "its disk is unplugged",
-	control.ReasonMoved:            "its share was handed over",
-	control.ReasonAllIgnored:       "the patterns leave out every file",
-	control.ReasonSameDisk:         "it is on the same disk as the share",
-	control.ReasonInMemory:         "its vault is stored in memory",
-	control.ReasonKeyUnconfirmed:   "the recovery key of its vault is not confirmed",
-	control.ReasonPlaceUnavailable: "its place is unavailable",
-	control.ReasonUnchecked:        "its vault awaits a check",
-	control.ReasonNotRecovered:     "its share has not been recovered",
-	control.ReasonShareGone:        "its share is gone",
-	control.ReasonOverdue:          "its place has been away for too long",
-	control.ReasonSourceUnreadable: "the pool of its share cannot be read",
-	control.ReasonBehind:           "a run has failed to copy the latest changes",
-	control.ReasonCorrupt:          "it has unreadable or altered files",
+var fixedReasons = map[copystate.Reason]string{
+	copystate.ReasonFirstCopy:        "its first copy is not complete yet",
+	copystate.ReasonCatchingUp:       "it is catching up",
+	copystate.ReasonUnplugged:        "its disk is unplugged",
+	copystate.ReasonMoved:            "its share was handed over",
+	copystate.ReasonAllIgnored:       "the patterns leave out every file",
+	copystate.ReasonSameDisk:         "it is on the same disk as the share",
+	copystate.ReasonInMemory:         "its vault is stored in memory",
+	copystate.ReasonKeyUnconfirmed:   "the recovery key of its vault is not confirmed",
+	copystate.ReasonPlaceUnavailable: "its place is unavailable",
+	copystate.ReasonUnchecked:        "its vault awaits a check",
+	copystate.ReasonNotRecovered:     "its share has not been recovered",
+	copystate.ReasonShareGone:        "its share is gone",
+	copystate.ReasonOverdue:          "its place has been away for too long",
+	copystate.ReasonSourceUnreadable: "the pool of its share cannot be read",
+	copystate.ReasonBehind:           "a run has failed to copy the latest changes",
+	copystate.ReasonCorrupt:          "it has unreadable or altered files",
 }
 
 func (svc *Service) copyText(c health.Copy) phrase.Text {
@@ -43,30 +44,30 @@ func (svc *Service) copyText(c health.Copy) phrase.Text {
 	origin := svc.Peers.NameOf(c.Origin)
 	reason := c.Health.Reason
 	switch {
-	case c.Health.State == control.CopyPromoted:
+	case c.Health.State == copystate.Promoted:
 		return phrase.Sprintf("it became the share %s on %s", c.Promotion.Name, holder)
-	case c.Health.State == control.CopyMissing:
+	case c.Health.State == copystate.Missing:
 		return phrase.Of(holder + " no longer has it")
-	case c.Health.State == control.CopyDamaged && reason == control.ReasonModified:
+	case c.Health.State == copystate.Damaged && reason == copystate.ReasonModified:
 		return "it was made writable or changed by hand"
-	case reason == control.ReasonHolderRemoved:
+	case reason == copystate.ReasonHolderRemoved:
 		return phrase.Of(holder + " was removed from the mesh")
-	case c.Health.State == control.CopyRefused, c.Health.State == control.CopyFailed:
+	case c.Health.State == copystate.Refused, c.Health.State == copystate.Failed:
 		return c.Writer.Fault.Text
-	case reason == control.ReasonMissingParts:
+	case reason == copystate.ReasonMissingParts:
 		return phrase.Of("it lacks the nested subvolumes " + btrfs.Some(c.Missing))
 	}
-	named := map[control.CopyReason]string{
-		control.ReasonAsleep:        holder + " is off",
-		control.ReasonDisabled:      "its task is disabled on " + source,
-		control.ReasonArchived:      "its task is archived on " + source,
-		control.ReasonHolderOffline: holder + " is offline",
-		control.ReasonNoReport:      holder + " has not reported lately",
-		control.ReasonSourceRemoved: origin + " is not in the mesh",
-		control.ReasonSourceOffline: origin + " is offline",
-		control.ReasonSourceOff:     "the replication service is off on " + origin,
-		control.ReasonHolderOff:     "the replication service is off on " + holder,
-		control.ReasonNoRun:         cmp.Or(c.Writer.Failure, "no recent run from "+source),
+	named := map[copystate.Reason]string{
+		copystate.ReasonAsleep:        holder + " is off",
+		copystate.ReasonDisabled:      "its task is disabled on " + source,
+		copystate.ReasonArchived:      "its task is archived on " + source,
+		copystate.ReasonHolderOffline: holder + " is offline",
+		copystate.ReasonNoReport:      holder + " has not reported lately",
+		copystate.ReasonSourceRemoved: origin + " is not in the mesh",
+		copystate.ReasonSourceOffline: origin + " is offline",
+		copystate.ReasonSourceOff:     "the replication service is off on " + origin,
+		copystate.ReasonHolderOff:     "the replication service is off on " + holder,
+		copystate.ReasonNoRun:         cmp.Or(c.Writer.Failure, "no recent run from "+source),
 	}
 	return phrase.Of(cmp.Or(fixedReasons[reason], named[reason]))
 }
@@ -75,7 +76,7 @@ func (svc *Service) copyText(c health.Copy) phrase.Text {
 func (svc *Service) copyOf(c health.Copy) control.Copy {
 	shown := control.Copy{
 		Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Replica: c.Address, Health: svc.CopyHealth(c), State: string(c.State),
-		Late: c.Lateness != health.OK, Offline: c.Offline, Away: c.Away, Stopped: c.Health.State == control.CopyPaused,
+		Late: c.Lateness != health.OK, Offline: c.Offline, Away: c.Away, Stopped: c.Health.State == copystate.Paused,
 		SeenAt: c.ObservedAt, VerifiedAt: c.VerifiedAt, OldestAt: c.OldestAt, Unverified: c.Unverified,
 		Ignore: string(c.Ignored.Patterns), IgnoreCaches: c.Ignored.Caches, IgnoredUncopied: c.IgnoredUncopied,
 	}
@@ -83,7 +84,7 @@ func (svc *Service) copyOf(c health.Copy) control.Copy {
 		shown.Late = c.IsOverdue()
 	}
 	if c.State == inventory.Intact && !c.IsWhole() {
-		shown.State = string(control.CopyIncomplete)
+		shown.State = string(copystate.Incomplete)
 	}
 	if !c.AsOf.IsZero() {
 		shown.AgeSeconds = new(c.Age.Seconds())
@@ -131,4 +132,4 @@ func (svc *Service) Refusals(inv *inventory.Inventory) (list []Refusal) {
 }
 
 // CodeOfRefusal returns the code of the warning of a holder that refuses a copy.
-func CodeOfRefusal(reason control.CopyReason) string { return "replica." + string(reason) }
+func CodeOfRefusal(reason copystate.Reason) string { return "replica." + string(reason) }

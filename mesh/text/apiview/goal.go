@@ -7,7 +7,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
-	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
 )
@@ -48,11 +48,11 @@ func (svc *Service) goalProblem(p health.Protection) (problem phrase.Text, fix h
 // copyDefect says why the copy on target does not count.
 func (svc *Service) copyDefect(c health.Copy, target string) phrase.Text {
 	switch state := c.Health.State; state {
-	case control.CopyCopying:
+	case copystate.Copying:
 		return phrase.Sprintf("%s has no current copy yet", target)
-	case control.CopyRefused, control.CopyFailed:
+	case copystate.Refused, copystate.Failed:
 		return svc.copyText(c)
-	case control.CopyPromoted:
+	case copystate.Promoted:
 		return phrase.Sprintf("the copy on %s was made live", target)
 	default:
 		return phrase.Sprintf("the copy on %s is %s, because %s", target, string(state), svc.copyText(c))

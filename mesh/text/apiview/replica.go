@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/wallclock"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/health"
@@ -50,9 +51,9 @@ func (svc *Service) Replica(r inventory.Replica, tree *sharetree.Tree) control.R
 	}
 	held := health.OfReplica(tree, c, now)
 	shown.Health = svc.CopyHealth(held)
-	if source, _ := tree.Member(r.ID.Source); held.Health.State == control.CopyLate && svc.awaitsFirstReport(source.At, c) {
+	if source, _ := tree.Member(r.ID.Source); held.Health.State == copystate.Late && svc.awaitsFirstReport(source.At, c) {
 		shown.Health = control.CopyHealth{
-			State: control.CopyUnknown, Reason: control.ReasonNoReport, Text: phrase.Sprintf("%s has not reported yet", r.From),
+			State: copystate.Unknown, Reason: copystate.ReasonNoReport, Text: phrase.Sprintf("%s has not reported yet", r.From),
 		}
 	}
 	shown.State = replicaState(shown.Health, shown.Progress != nil)
@@ -72,19 +73,19 @@ func (svc *Service) Replica(r inventory.Replica, tree *sharetree.Tree) control.R
 // replicaState returns the word that scripts know for the state of a copy.
 func replicaState(h control.CopyHealth, isReceiving bool) control.State {
 	switch {
-	case h.State == control.CopyPromoted:
+	case h.State == copystate.Promoted:
 		return control.StatePromoted
-	case h.Reason == control.ReasonModified:
+	case h.Reason == copystate.ReasonModified:
 		return control.StateRefused
 	case isReceiving:
 		return control.StateReceiving
-	case h.State == control.CopyCurrent:
+	case h.State == copystate.Current:
 		return control.StateOK
-	case h.State == control.CopyDamaged:
+	case h.State == copystate.Damaged:
 		return control.StateFailed
-	case h.State == control.CopyPaused, h.Reason == control.ReasonSourceRemoved:
+	case h.State == copystate.Paused, h.Reason == copystate.ReasonSourceRemoved:
 		return control.StateDisabled
-	case h.State == control.CopyCopying, h.Reason == control.ReasonNoReport:
+	case h.State == copystate.Copying, h.Reason == copystate.ReasonNoReport:
 		return control.StateWaiting
 	}
 	return control.State(h.State)

@@ -7,7 +7,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/mesh/commands/policy"
-	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/placement"
@@ -16,7 +16,7 @@ import (
 // RoomHints names the member with the most room for the share of a local task whose place is full. It goes by the last answers
 // of the members, and returns nil if none could take even what this appliance has in the full place.
 func (svc *Service) RoomHints(t inventory.Task) hint.List {
-	isFull := t.Fault.Reason == control.ReasonNoSpace || t.Fault.Reason == control.ReasonQuota
+	isFull := t.Fault.Reason == copystate.ReasonNoSpace || t.Fault.Reason == copystate.ReasonQuota
 	if !isFull || t.Kind != lifecycle.Replicate {
 		return nil
 	}

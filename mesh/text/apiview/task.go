@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -68,7 +69,7 @@ func Lateness(t control.Task) health.Severity {
 
 // IsLate reports whether an enabled task is behind its schedule, or its copy is late for another reason.
 func IsLate(t control.Task) bool {
-	return t.Enabled && (Lateness(t) != health.OK || t.Health.State == control.CopyLate)
+	return t.Enabled && (Lateness(t) != health.OK || t.Health.State == copystate.Late)
 }
 
 // removedTargetHints returns the commands that replace a task to a removed appliance. A policy replaces its own tasks
@@ -200,7 +201,7 @@ func (svc *Service) task(t state.Task, tree *sharetree.Tree) control.Task {
 // a relay that has forwarded all that it got.
 func (svc *Service) withHealth(shown control.Task, tree *sharetree.Tree, live inventory.Task) control.Task {
 	shown.Health = svc.CopyHealth(health.OfTask(tree, live, svc.Now()))
-	awaitsOrigin := shown.Relay && (shown.Health.State == control.CopyLate || shown.Health.State == control.CopyOrphaned)
+	awaitsOrigin := shown.Relay && (shown.Health.State == copystate.Late || shown.Health.State == copystate.Orphaned)
 	if shown.State == control.StateOK && shown.Health.State.IsProblem() && !awaitsOrigin {
 		shown.State = control.State(shown.Health.State)
 		shown.Reason = shown.Health.Text

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/replication/places"
@@ -75,7 +76,7 @@ var checks = []check{
 		codes: []string{
 			warncode.RefusedTask(problem.CodeNotGranted), warncode.RefusedTask(problem.CodePoolNotFound),
 			warncode.RefusedTask(problem.CodeQuotaExceeded),
-			apiview.CodeOfRefusal(control.ReasonNotGranted), apiview.CodeOfRefusal(control.ReasonQuota),
+			apiview.CodeOfRefusal(copystate.ReasonNotGranted), apiview.CodeOfRefusal(copystate.ReasonQuota),
 		},
 	},
 	{

@@ -6,26 +6,27 @@ import (
 
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/sharecount"
 )
 
 // Place sums up the copies in one pool.
 type Place struct {
-	Name       string            // APPLIANCE:POOL
-	Shares     int64             // that have or should have a copy there, each with its nested subvolumes
-	State      control.CopyState // the worst of its copies
-	Text       string            // "ok", "late" or "10 ok, 2 copying"
-	LagSeconds *float64          // the age of its oldest copy
+	Name       string          // APPLIANCE:POOL
+	Shares     int64           // that have or should have a copy there, each with its nested subvolumes
+	State      copystate.State // the worst of its copies
+	Text       string          // "ok", "late" or "10 ok, 2 copying"
+	LagSeconds *float64        // the age of its oldest copy
 	FreeBytes  *int64
 }
 
 // Places returns the places that hold copies or are the target of a local task, those with a problem first.
 func Places(st control.Status) []Place {
-	states := map[string]map[subvolume]control.CopyState{}
+	states := map[string]map[subvolume]copystate.State{}
 	lags := map[string]*float64{}
-	note := func(place string, of subvolume, state control.CopyState) {
+	note := func(place string, of subvolume, state copystate.State) {
 		if states[place] == nil {
-			states[place] = map[subvolume]control.CopyState{}
+			states[place] = map[subvolume]copystate.State{}
 		}
 		states[place][of] = state
 	}
@@ -72,12 +73,12 @@ func Places(st control.Status) []Place {
 type subvolume struct{ appliance, pool, name string }
 
 // summarize gives each share the worst state of its subvolumes.
-func summarize(states map[subvolume]control.CopyState, rows map[subvolume]control.Protection) Place {
+func summarize(states map[subvolume]copystate.State, rows map[subvolume]control.Protection) Place {
 	var held []control.Protection
 	for of := range states {
 		held = append(held, rows[of])
 	}
-	var worst []control.CopyState
+	var worst []copystate.State
 	for _, parts := range sharecount.Assessed(held) {
 		var state control.CopyHealth
 		for _, p := range parts {
@@ -85,7 +86,7 @@ func summarize(states map[subvolume]control.CopyState, rows map[subvolume]contro
 		}
 		worst = append(worst, state.State)
 	}
-	slices.SortFunc(worst, func(a, b control.CopyState) int { return b.Compare(a) })
+	slices.SortFunc(worst, func(a, b copystate.State) int { return b.Compare(a) })
 	words := make([]string, len(worst))
 	for i, state := range worst {
 		words[i] = CopyWord(state)

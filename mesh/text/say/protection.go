@@ -10,12 +10,13 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/warncode"
 )
 
 // CopyWord returns the word of a terminal for the state of a copy.
-func CopyWord(state control.CopyState) string {
-	if state == control.CopyCurrent {
+func CopyWord(state copystate.State) string {
+	if state == copystate.Current {
 		return string(control.StateOK)
 	}
 	return string(state)
@@ -28,7 +29,7 @@ func Health(h control.CopyHealth) string { return CopyWord(h.State) + Prefixed("
 // current copy that was never verified, unless it continues that of another tool.
 func CopyNote(c control.Copy, now time.Time) string {
 	var notes []string
-	if c.Health.State != control.CopyCurrent {
+	if c.Health.State != copystate.Current {
 		notes = append(notes, CopyWord(c.Health.State))
 	}
 	if c.Offline {
@@ -74,8 +75,8 @@ func Caveat(st control.Status) string {
 
 // VaultState returns one word for a vault: its own problem, or else the worst state of its copies.
 func VaultState(v control.Vault) string {
-	isAway := v.Health.State == control.CopyAway
-	isRefused := v.Health.State == control.CopyRefused
+	isAway := v.Health.State == copystate.Away
+	isRefused := v.Health.State == copystate.Refused
 	hasOwnProblem := v.State != control.VaultOK && !isAway && !isRefused
 	if hasOwnProblem || v.Health.State == "" {
 		return string(v.State)

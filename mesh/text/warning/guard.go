@@ -142,7 +142,8 @@ func (svc *Service) acceptedNote(tree *sharetree.Tree, c inventory.Copy) control
 type alarmPlace struct {
 	alarms          []model.Alarm
 	subject         string // of its conditions
-	name, place     string
+	name            phrase.Text
+	place           string
 	source          certs.ID
 	share           string
 	pool            string       // of the share
@@ -220,7 +221,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 		address = strings.TrimSuffix(address, ":"+c.PoolName) + ":" + c.PoolName
 	}
 	at := alarmPlace{
-		subject: svc.copySubject(c).String(), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
+		subject: svc.copySubject(c).String(), name: phrase.Replica(c.Address), place: svc.View.Place(c), source: c.ID.Source, share: shareOf(tree.Inventory, c),
 		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address, alarms: c.Alarms,
 		holderID: c.ID.Holder, key: string(c.ID.Key), subvolumes: append([]btrfs.UUID{c.Share}, c.EarlierShares...),
 		restore: func(snapshot string) hint.Hint {
@@ -270,7 +271,7 @@ func isOnUnpluggedDisk(tree *sharetree.Tree, c inventory.Copy) bool {
 
 func (svc *Service) sourceAlarms(tree *sharetree.Tree, t inventory.Task) alarmPlace {
 	at := alarmPlace{
-		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
+		subject: t.PoolName + ":" + t.ShareName, name: phrase.Of(t.ShareName), place: svc.Name() + ":" + t.PoolName,
 		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(), alarms: t.Alarms,
 		holderID: svc.Me, key: t.ShareName, subvolumes: append([]btrfs.UUID{t.Share.Subvolume}, t.Former...),
 		acknowledgeAll: hint.Acknowledge.With("--from", svc.Name()), acknowledgeNewer: acknowledgeNewerWork(svc.Name()),
