@@ -79,7 +79,7 @@ func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 		spare.Check(err)
 		a.Cluster.Advance(5 * time.Minute) // the first check deletes the files
 		meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRestoreIncomplete,
-			"vault/usb was searched, but 2 snapshots in it cannot be read because of damage")
+			"usb was searched, but 2 snapshots in it cannot be read because of damage")
 		spare.WantFile("photos", "one", "good")
 	})
 }
