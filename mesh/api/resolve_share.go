@@ -123,7 +123,7 @@ func (a *API) findRestorable(ctx context.Context, given, pool string, which rest
 	if err == nil || problem.AsError(err).Code != problem.CodeReplicaNotFound || strings.Contains(given, "@") || len(all) == 0 {
 		return restorable{replica: &r}, err
 	}
-	if strings.Contains(given, "/") { // no task has such a name
+	if state.CheckTask(given) != nil { // no task has such a name
 		return restorable{}, problem.Errorf(problem.CodeShareNotFound, "%.200q is no share with a copy.", given).
 			Hint(hint.Restore.For(given).WithBlank("--to", "PATH").Intro("to restore a file or folder under another name"))
 	}

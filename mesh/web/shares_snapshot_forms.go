@@ -132,9 +132,9 @@ func (s *Server) acknowledgeSnapshot(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	req := control.Acknowledge{Shares: []string{param(r, "share")}, Snapshot: param(r, "snapshot")}
-	f := form.OneButton("Acknowledge", s.API.Acknowledge, req)
-	f.Title = "Acknowledge " + what + "?"
-	f.Intro = []phrase.Text{"This ends its warning, and it may later be deleted automatically. Restore what you need from it first."}
+	f := form.OneButton("End the warning", s.API.Acknowledge, req)
+	f.Title = "End the warning about " + what + "?"
+	f.Intro = []phrase.Text{"It may then be deleted automatically. Restore what you need from it first."}
 	return f, nil
 }
 
