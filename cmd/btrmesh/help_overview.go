@@ -67,7 +67,8 @@ func overviewLines() (lines []string) {
 
 // fullHelp returns the output of help --all.
 func (t topic) fullHelp() string {
-	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.description(), 0) + "\n"
+	var text strings.Builder
+	text.WriteString(t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.description(), 0) + "\n")
 	others := t.descendants()
 	for _, group := range mainCommands {
 		var entries []helpEntry
@@ -76,11 +77,11 @@ func (t topic) fullHelp() string {
 			entries = append(entries, helpEntry{e.term, others[i].Usage})
 			others = slices.Delete(others, i, i+1)
 		}
-		text += helpSection(group.heading, entries)
+		text.WriteString(helpSection(group.heading, entries))
 	}
 	var rest []helpEntry
 	for _, c := range slices.DeleteFunc(others, topic.isGroup) {
 		rest = append(rest, helpEntry{c.path, c.Usage})
 	}
-	return text + helpSection("All other commands", rest) + helpSection("Global flags", describeFlags(globalFlags()))
+	return text.String() + helpSection("All other commands", rest) + helpSection("Global flags", describeFlags(globalFlags()))
 }

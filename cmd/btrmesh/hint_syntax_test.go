@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/test/support/hinttest"
 )
 
@@ -45,7 +44,7 @@ var samples = map[string]string{
 
 func TestHints_ParseWithTheRealCommands(t *testing.T) {
 	for _, h := range hinttest.InSource(t, "../..", "cmd", "mesh", "files", "internal") {
-		line, _, _ := shell.Split(strings.TrimPrefix(h.CommandLine(), "sudo "))
+		line, _, _ := hinttest.Split(strings.TrimPrefix(h.CommandLine(), "sudo "))
 		for i, word := range line {
 			if sample, isRead := samples[word]; isRead {
 				line[i+1] = sample

@@ -29,7 +29,7 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 		return err
 	}
 	var text []string
-	p, restore := planOf(s, a)
+	p, restore := planOf(a)
 	if protected, ok := any(a.Value).(control.Protected); ok && p != nil { // in the units and the zone of the command
 		p.Facts = s.Protected(protected)
 	}
@@ -71,7 +71,7 @@ func askConfirmed[Req, Resp any](
 
 // planOf extracts the plan from the response to any dry run. It returns nil if the request was not a dry run
 // or would change nothing. Only a restore of shares has the second result.
-func planOf[T any](s *session, a control.Answer[T]) (*control.Plan, *control.RestorePlan) {
+func planOf[T any](a control.Answer[T]) (*control.Plan, *control.RestorePlan) {
 	var answer struct {
 		Item struct {
 			Plan    *control.Plan          `json:"plan"`

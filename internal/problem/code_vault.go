@@ -1,7 +1,5 @@
 package problem
 
-import ()
-
 // Codes of the errors about vaults and gateways.
 var (
 	CodeVaultExists = declare("vault_exists", ExitConflict, "the name or the location belongs to another vault or appliance")

@@ -3,6 +3,7 @@
 package drills
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -126,8 +127,8 @@ func (l *lab) get(client *http.Client, address string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
+	err = errors.Join(err, answer.Body.Close())
 	if err == nil && answer.StatusCode != http.StatusOK {
 		_, shown, _ := strings.Cut(string(body), "<main")
 		shown, _, _ = strings.Cut(shown, "</main>")

@@ -65,7 +65,7 @@ func (r reversal) interrupt(victim *meshtest.Member, added int) {
 	if victim == r.holder {
 		cancel()
 	}
-	<-ended
+	t.Logf("the command ended with: %v", <-ended)
 	if victim == r.holder && !r.hasAdded(added) && !r.hasAdded(added+1) { // a simulated crash lets the current step finish
 		t.Fatal("the command went on after the kill")
 	}

@@ -45,6 +45,7 @@ type oneCopy struct {
 }
 
 func withPlace(t *testing.T, kind placeKind, test func(c *oneCopy)) {
+	t.Helper()
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		c := &oneCopy{a: a, b: b, holder: b, kind: kind, pool: "tank", page: "/places/nas-b", volume: b.Volume, running: f.Nodes}

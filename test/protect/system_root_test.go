@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/distro"
+	"btrmesh/test/support/hinttest"
 	"btrmesh/test/support/lab"
 )
 
@@ -169,7 +169,7 @@ func exposure(a *lab.Appliance) control.Condition {
 func paste(on *lab.Appliance, hint string) {
 	on.T.Helper()
 	_, command, _ := strings.Cut(hint, "sudo btrmesh ")
-	words, _, ok := shell.Split(command)
+	words, _, ok := hinttest.Split(command)
 	if !ok {
 		on.T.Fatalf("%q is not a simple command", hint)
 	}

@@ -23,8 +23,15 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 
 	found := []string{"photos/taxes/Tax return 2025.pdf"}
 	for _, words := range [][]string{
-		{"return"}, {"2025 tax"}, {"2025", "tax"}, {"pdf", "photos", "2025"}, {"photos", "2025 tax"}, {"photos/taxes", "return"},
-		{"return", "--in", a.Pool.Path()}, {"2025", "tax", "--in", f.Share}, {"2025 tax", "--in", "photos"},
+		{"return"},
+		{"2025 tax"},
+		{"2025", "tax"},
+		{"pdf", "photos", "2025"},
+		{"photos", "2025 tax"},
+		{"photos/taxes", "return"},
+		{"return", "--in", a.Pool.Path()},
+		{"2025", "tax", "--in", f.Share},
+		{"2025 tax", "--in", "photos"},
 	} {
 		wantRows(a, found, append([]string{"file", "find"}, words...)...)
 	}

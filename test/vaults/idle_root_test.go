@@ -1,15 +1,13 @@
 package vaults
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"btrmesh/internal/machine/blockdev"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/lab"
 )
@@ -18,11 +16,11 @@ import (
 func sectorsMoved(t *testing.T, dir string) [2]string {
 	t.Helper()
 	lab.MustRun(t, "sync", "-f", dir)
-	var stat unix.Stat_t
-	if err := unix.Stat(dir, &stat); err != nil {
+	disk, err := blockdev.OfPath(dir)
+	if err != nil {
 		t.Fatal(err)
 	}
-	counters := strings.Fields(lab.ReadText(t, fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(stat.Dev), unix.Minor(stat.Dev))))
+	counters := strings.Fields(lab.ReadText(t, "/sys/block/"+string(disk)+"/stat"))
 	return [2]string{counters[2], counters[6]}
 }
 

@@ -16,9 +16,6 @@ import (
 	"btrmesh/state/task"
 )
 
-// defaultEvery is the interval, in seconds, that a step suggests if none is known.
-const defaultEvery = 300
-
 // Next returns the steps for a share that is at risk.
 func (a Adviser) Next(p health.Protection) hint.List {
 	source := p.Share.Appliance

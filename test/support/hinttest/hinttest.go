@@ -81,7 +81,7 @@ func (r *reader) readDeclarations(file *ast.File) {
 		if !isVariable {
 			continue
 		}
-		call := declared.Values[0].(*ast.CallExpr) //nolint:forcetypeassert // the file has no other variables
+		call := declared.Values[0].(*ast.CallExpr) //nolint:errcheck // the file has no other variables
 		text := literal(call.Args[0])
 		if method, isVariant := call.Fun.(*ast.SelectorExpr); isVariant {
 			r.commands[declared.Names[0].Name] = r.commands[types.ExprString(method.X)].Remark(text)
@@ -102,7 +102,7 @@ func (r *reader) readFile(file *ast.File) {
 				r.locals[types.ExprString(n.Lhs[0])] = h
 			}
 		case *ast.CallExpr, *ast.SelectorExpr:
-			e := n.(ast.Expr) //nolint:forcetypeassert // both are
+			e := n.(ast.Expr) //nolint:errcheck // both are
 			h, isHint := r.evaluate(e)
 			if !isHint {
 				return true

@@ -1,8 +1,10 @@
-package shell
+package hinttest
 
 import (
 	"slices"
 	"testing"
+
+	"btrmesh/internal/shell"
 )
 
 func FuzzSplit_UndoesQuote(f *testing.F) {
@@ -10,7 +12,7 @@ func FuzzSplit_UndoesQuote(f *testing.F) {
 		f.Add(word)
 	}
 	f.Fuzz(func(t *testing.T, word string) {
-		words, comment, ok := Split("run " + Quote(word) + " --now  # at once")
+		words, comment, ok := Split("run " + shell.Quote(word) + " --now  # at once")
 		if !ok || !slices.Equal(words, []string{"run", word, "--now"}) || comment != "at once" {
 			t.Errorf("%q became %q, %q, %v", word, words, comment, ok)
 		}

@@ -1,11 +1,13 @@
-package shell
+package hinttest
 
 import (
 	"strconv"
 	"strings"
+
+	"btrmesh/internal/shell"
 )
 
-// Split undoes [Quote] for each word of a command line, and returns the text after a # separately. It
+// Split undoes shell.Quote for each word of a command line, and returns the text after a # separately. It
 // reports false for a line that is more than one simple command, such as a pipeline.
 func Split(line string) (words []string, comment string, ok bool) {
 	for {
@@ -37,6 +39,6 @@ func cutPart(line string) (part, rest string, ok bool) {
 		part, err := strconv.Unquote(`"` + escaped + `"`)
 		return part, rest, isClosed && err == nil
 	default:
-		return line[:1], line[1:], !isSpecial(rune(line[0]))
+		return line[:1], line[1:], shell.Quote(line[:1]) == line[:1]
 	}
 }
