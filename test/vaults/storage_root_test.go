@@ -67,21 +67,36 @@ func TestREST_AppendOnlyServerIsRefused(t *testing.T) {
 }
 
 //test:full
-func TestREST_ServerOnTheDataDiskIsNoCopy(t *testing.T) {
+func TestVault_ServerOnTheDataDiskIsNoCopy(t *testing.T) {
 	t.Parallel()
-	a := lab.New(t, "nas-a").Nodes[0]
-	served := a.Pool.Path() + "/srv/restic"
-	must(t, os.MkdirAll(served, 0o700))
-	address := startRcloneIn(t, served)
-	a.Forward(address)
-	startWithPhotos(t, a)
-	a.Must("vault", "add", "server", "rest:http://"+address+"/vault", "--key-file", a.Dir+"/key")
-	a.Run("protect", "photos", "--to", "server", "--yes")
-	if stdout, stderr, exit := a.Run("sync"); exit == 0 || !strings.Contains(stderr, "pool tank") {
-		t.Errorf("sync exits with %d:\n%s%s", exit, stdout, stderr)
-	}
-	if stdout, _, exit := a.Run("status", "--check"); exit == 0 {
-		t.Errorf("the check passes:\n%s", stdout)
+	for name, serve := range map[string]func(t *testing.T, a *lab.Appliance, dir string) (access []string){
+		"REST": func(t *testing.T, a *lab.Appliance, dir string) []string {
+			address := startRcloneIn(t, dir)
+			a.Forward(address)
+			return []string{"rest:http://" + address + "/vault"}
+		},
+		"S3": func(t *testing.T, a *lab.Appliance, dir string) []string {
+			server := s3test.StartReal(t, s3test.Options{Dir: dir})
+			a.Forward(server.Location.Host)
+			must(t, os.WriteFile(a.Dir+"/login", []byte(server.Credentials), 0o600))
+			return []string{server.Location.String(), "--credentials", a.Dir + "/login"}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := lab.New(t, "nas-a").Nodes[0]
+			served := a.Pool.Path() + "/srv/restic"
+			must(t, os.MkdirAll(served, 0o700))
+			access := serve(t, a, served)
+			startWithPhotos(t, a)
+			a.Must(slices.Concat([]string{"vault", "add", "server"}, access, []string{"--key-file", a.Dir + "/key"})...)
+			a.Run("protect", "photos", "--to", "server", "--yes")
+			if stdout, stderr, exit := a.Run("sync"); exit == 0 || !strings.Contains(stderr, "pool tank") {
+				t.Errorf("sync exits with %d:\n%s%s", exit, stdout, stderr)
+			}
+			if stdout, _, exit := a.Run("status", "--check"); exit == 0 {
+				t.Errorf("the check passes:\n%s", stdout)
+			}
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,16 +13,17 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/machine/mounts"
 	"btrmesh/vault/rest"
+	"btrmesh/vault/s3"
 )
 
 // maxSearchedDirs limits the search of one file system for the directory of a server. It begins at the top.
 const maxSearchedDirs = 2000
 
-// findServedDirectory sets serverMount in Status if a REST server on this machine keeps the vault in a btrfs. The protocol
-// names no file system, so it looks for the vault's files. It searches once, and afterwards only confirms the result.
+// findServedDirectory sets serverMount in Status if a REST or S3 server on this machine keeps the vault in a btrfs. The protocols
+// name no file system, so it looks for the vault's files. It searches once, and afterwards only confirms the result.
 func (v *Vault) findServedDirectory(ctx context.Context, keys []string) error {
 	status := v.Status()
-	isRealServer := v.State().Location.Kind() == OnRESTServer && v.set.Dial == nil
+	isRealServer := v.State().Location.isOnServer() && v.set.Dial == nil
 	if !isRealServer || len(keys) == 0 || (status.isSearched && status.serverMount == "") {
 		return nil
 	}
@@ -68,13 +70,13 @@ func (v *Vault) searchRoots(ctx context.Context, roots, keys []string) (string, 
 	return "", context.Cause(ctx)
 }
 
-// localServerRoots returns the mount points of btrfs if the REST server at a location has an address of this machine.
+// localServerRoots returns the mount points of btrfs if the server at a location has an address of this machine.
 func localServerRoots(ctx context.Context, at Location) (roots []string, _ error) {
-	server, err := rest.ParseLocation(string(at))
+	host, err := serverName(at)
 	if err != nil {
 		return nil, err
 	}
-	isLocal, err := isThisMachine(ctx, server.Hostname())
+	isLocal, err := isThisMachine(ctx, host)
 	if err != nil || !isLocal {
 		return nil, err
 	}
@@ -88,6 +90,19 @@ func localServerRoots(ctx context.Context, at Location) (roots []string, _ error
 		}
 	}
 	return roots, nil
+}
+
+// serverName returns the host of a REST or S3 server, without its port.
+func serverName(at Location) (string, error) {
+	if at.Kind() == InBucket {
+		bucket, err := s3.ParseLocation(string(at))
+		return (&url.URL{Host: bucket.Host}).Hostname(), err
+	}
+	server, err := rest.ParseLocation(string(at))
+	if err != nil {
+		return "", err
+	}
+	return server.Hostname(), nil
 }
 
 func isThisMachine(ctx context.Context, host string) (bool, error) {
@@ -105,6 +120,7 @@ func isThisMachine(ctx context.Context, host string) (bool, error) {
 }
 
 // findDirWith returns the shallowest directory below root that has all files, or "". It passes over those that cannot be read.
+// MinIO stores a directory for each file, which counts too.
 func findDirWith(root string, files []string) string {
 	queue := []string{root}
 	for i := 0; i < len(queue); i++ {

@@ -73,7 +73,7 @@ type Status struct {
 	AnsweredAt    time.Time // by the wall clock; when a probe or a session last succeeded
 	IsAutomounted bool      // its directory is mounted on demand
 
-	serverMount string // a path in the file system in which an SSH or REST server on this machine keeps it
+	serverMount string // a path in the file system in which a server on this machine keeps it
 	isSearched  bool   // see findServedDirectory
 
 	mountPoint string            // of its directory or of that file system

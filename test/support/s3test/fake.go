@@ -4,6 +4,8 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
@@ -61,8 +63,21 @@ func serveFake(tb testing.TB, listener net.Listener, options Options) *Fake {
 	}
 	handler := &extensions{options: options, store: store, next: gofakes3.New(store).Server(), locks: map[string]lock{}}
 	fake := &Fake{Server: newServer(listener.Addr().String(), options)}
-	serve(tb, listener, fake.withFaults(handler))
+	serve(tb, listener, fake.withFaults(withObjectDirs(options.Dir, handler)))
 	return fake
+}
+
+// withObjectDirs makes a directory below dir for each upload, unless dir is empty.
+func withObjectDirs(dir string, next http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if dir != "" && r.Method == http.MethodPut {
+			if err := os.MkdirAll(filepath.Join(dir, filepath.Clean(r.URL.Path)), 0o700); err != nil {
+				writeError(w, http.StatusInternalServerError, "InternalError", err.Error())
+				return
+			}
+		}
+		next.ServeHTTP(w, r)
+	}
 }
 
 func serve(tb testing.TB, listener net.Listener, handler http.Handler) {

@@ -1,6 +1,7 @@
 package s3test
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -14,7 +15,8 @@ func startMinIO(tb testing.TB, programs string, options Options) *Server {
 	tb.Helper()
 	box := newSandbox(tb, "MINIO_ROOT_USER="+adminKey, "MINIO_ROOT_PASSWORD="+SecretKey,
 		"MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off", "MC_UPDATE=off")
-	server := newServer(box.start(filepath.Join(programs, "minio"), "server", "--quiet", "--address", serverAddress, "data"), options)
+	data := cmp.Or(options.Dir, "data")
+	server := newServer(box.start(filepath.Join(programs, "minio"), "server", "--quiet", "--address", serverAddress, data), options)
 	admin, ctx := server.Admin(tb), tb.Context()
 	box.await(func() error {
 		return admin.MakeBucket(ctx, bucketName, minio.MakeBucketOptions{ObjectLocking: options.LockDays > 0})

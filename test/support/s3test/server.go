@@ -32,6 +32,7 @@ type Options struct {
 	Lock       s3.LockMode // s3.LockGovernance or s3.LockCompliance; implies Versioning
 	LockDays   int         // the default retention
 	Restricted bool        // the credentials have the manual's policy, and so cannot delete versions
+	Dir        string      // if set, it gets a directory for each object, as from MinIO
 }
 
 // Server is an S3 server with one empty bucket. It stops at the end of the test.
