@@ -33,7 +33,7 @@ func (a Adviser) HasUnknownOwner(p health.Protection) bool {
 func (a Adviser) forOrphan(p health.Protection) hint.List {
 	tree := p.Node.Tree()
 	source := p.Share.Appliance
-	best := p.BestCopy().Copy
+	best := a.nearestBest(p)
 	holder := best.ID.Holder
 	if AwaitsRecovery(p) {
 		return hint.List{a.on(holder, step.Recover())}
@@ -62,6 +62,21 @@ func (a Adviser) forOrphan(p health.Protection) hint.List {
 		step.Recover().ForOthers().Intro("then, on the successor"),
 		failover,
 	}, forget...)
+}
+
+// nearestBest returns the best copy of p, or an equal one in a pool of this appliance.
+func (a Adviser) nearestBest(p health.Protection) inventory.Copy {
+	best := p.BestCopy().Copy
+	if model.IsVault(best.PoolName) {
+		return best
+	}
+	for _, c := range p.Copies {
+		isEqual := c.State == best.State && c.Snapshot == best.Snapshot
+		if isEqual && c.ID.Holder == a.Me && !model.IsVault(c.PoolName) {
+			return c.Copy
+		}
+	}
+	return best
 }
 
 // namesakeOf returns the member that now has the name of a removed appliance.

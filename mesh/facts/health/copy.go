@@ -37,6 +37,11 @@ func (c Copy) IsWhole() bool { return c.State == inventory.Intact && len(c.Missi
 // paused or refused.
 func (c Copy) IsCurrent() bool { return c.IsWhole() && c.Lateness == OK && !c.Offline }
 
+// staysCurrent is like IsCurrent, but fails for a copy whose task is disabled.
+func (c Copy) staysCurrent() bool {
+	return c.IsCurrent() && c.Health.Reason != copystate.ReasonDisabled
+}
+
 // IsOverdue reports whether c is Away and older than its task allows.
 func (c Copy) IsOverdue() bool { return c.Away && IsOverdue(c.Age, c.Writer.Settings) }
 

@@ -87,15 +87,15 @@ func (p Protection) IntactCopies() int {
 	return len(seq.Filter(p.Copies, Copy.IsWhole))
 }
 
-// CurrentCopies counts the appliances and vaults that confirm an intact, current copy.
-func (p Protection) CurrentCopies() int { return p.countHolders(Copy.IsCurrent) }
+// CurrentCopies counts the appliances and vaults that confirm an intact, current copy whose task is not disabled.
+func (p Protection) CurrentCopies() int { return p.countHolders(Copy.staysCurrent) }
 
 // meetsGoal reports whether c is current, or in a place that the policy of the goal allows to be away.
 func (p Protection) meetsGoal(c Copy) bool {
 	isWrittenForGoal := func(t inventory.Task) bool {
 		return t.Route() == c.Route() && t.Policy == p.Goal.Policy && t.Settings.AwayMode != task.AwayWarn
 	}
-	return c.IsCurrent() || (c.excused && c.IsWhole() && slices.ContainsFunc(p.Tasks, isWrittenForGoal))
+	return c.staysCurrent() || (c.excused && c.IsWhole() && slices.ContainsFunc(p.Tasks, isWrittenForGoal))
 }
 
 // countHolders counts the appliances and vaults with a copy that matches.

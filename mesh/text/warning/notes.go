@@ -22,7 +22,7 @@ import (
 // task.
 func LeftOut(shares []control.Share, all []control.Task) (list []control.Condition) {
 	for _, s := range shares {
-		at := slices.IndexFunc(all, func(t control.Task) bool { return t.Pool == s.Pool && t.Share == s.Name })
+		at := slices.IndexFunc(all, func(t control.Task) bool { return t.Enabled && t.Pool == s.Pool && t.Share == s.Name })
 		inside := slices.DeleteFunc(slices.Clone(s.Nested), func(path string) bool {
 			return slices.ContainsFunc(all, func(t control.Task) bool {
 				return t.Enabled && t.Pool == s.Pool && t.Share == s.Name+"/"+path
