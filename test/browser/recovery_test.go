@@ -50,7 +50,6 @@ func (l lab) transfers() {
 	l.a.write(l.t, "photos/movie", movie)
 	page.open(taskPage)
 	page.click("Hand over…")
-	page.set("Type the name to confirm: photos", "photos")
 	page.submit("Hand over")
 	page.checkLayout("job")
 	page.click("Shares", "Cancel job")
