@@ -20,7 +20,7 @@ func restoreCommand() command {
 			fileTimeFlag(),
 			flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
 			flagOverwrite.define("replace existing files"),
-			flagForce.define("replace a file even if it is open, cannot be saved first or is the newest version"),
+			flagForce.define("with --overwrite, replace a file even if it is open, cannot be saved first or is the newest version"),
 			flagSinceTime.define("in a folder, restore only the files that were deleted since `TIME`"),
 			flagSkipMoved.define("in a folder, leave out the files that were only moved or renamed"),
 			flagAs.define("restore a whole share as the new share `NAME`"),

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -61,15 +60,11 @@ func (s *session) askForLogin(refusal *problem.Error) (string, error) {
 	return sftp.PasswordCredentials(password), nil
 }
 
-var mentionOfFlag = regexp.MustCompile(` --[a-z]`)
-
-// promptLines returns an error without its advice about flags, which the prompt replaces.
+// promptLines returns an error without its hints, which the prompt replaces.
 func promptLines(e *problem.Error) []string {
 	lines := []string{e.Msg.String()}
 	for _, fact := range e.Facts {
-		if !mentionOfFlag.MatchString(fact.String()) {
-			lines = append(lines, "  "+fact.String())
-		}
+		lines = append(lines, "  "+fact.String())
 	}
 	return lines
 }

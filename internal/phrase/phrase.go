@@ -112,8 +112,9 @@ func (t Text) Render(name func(Term) string) string {
 		}
 		marked, rest, _ = strings.Cut(marked, end)
 		kind, fields, _ := strings.Cut(marked, separator)
-		value, description, _ := strings.Cut(fields, separator)
-		result.WriteString(name(Term{Kind(kind), value, description}))
+		value, fields, _ := strings.Cut(fields, separator)
+		description, place, _ := strings.Cut(fields, separator)
+		result.WriteString(name(Term{Kind(kind), value, description, place}))
 	}
 }
 

@@ -14,6 +14,7 @@ const (
 	KindPool     Kind = "pool"     // POOL, after the word for its kind
 	KindReplica  Kind = "replica"  // SHARE@SOURCE or SHARE@SOURCE:POOL
 	KindSnapshot Kind = "snapshot" // its name, after the word "snapshot"
+	KindTask     Kind = "task"     // its name, as the subject of a clause
 	KindOption   Kind = "option"   // words with a flag
 	KindSize     Kind = "size"     // BYTES or PART/WHOLE
 )
@@ -25,11 +26,12 @@ const VaultPrefix = "vault/"
 type Term struct {
 	Kind        Kind
 	Value       string // as a command takes it
-	Description string // of an option on a page, or of a place on a terminal; may be empty
+	Description string // of an option on a page, or of a place on a terminal; the share of a task; may be empty
+	Place       string // to which a task copies; empty for any other term, and if the task only takes snapshots
 }
 
 func (t Term) text() Text {
-	return begin + Text(t.Kind) + separator + Of(t.Value) + separator + Of(t.Description) + end
+	return begin + Text(t.Kind) + separator + Of(t.Value) + separator + Of(t.Description) + separator + Of(t.Place) + end
 }
 
 // String names t for a terminal. A vault has its own name there.
@@ -46,7 +48,7 @@ func (t Term) String() string {
 		return "pool " + t.Value
 	case KindSize:
 		return t.inBinaryUnits()
-	case KindReplica, KindSnapshot, KindOption:
+	case KindReplica, KindSnapshot, KindTask, KindOption:
 	}
 	return t.Value
 }
@@ -79,6 +81,11 @@ func Replica(address string) Text { return Term{Kind: KindReplica, Value: addres
 
 // Snapshot names a snapshot after the word "snapshot".
 func Snapshot(name string) Text { return Term{Kind: KindSnapshot, Value: name}.text() }
+
+// Task names a task as the subject of a clause. place is its address, or empty if the task only takes snapshots.
+func Task(name, share, place string) Text {
+	return Term{Kind: KindTask, Value: name, Description: share, Place: place}.text()
+}
 
 // Option returns words that mention a flag, and those that a page shows instead.
 func Option(withFlag, description string) Text {

@@ -88,11 +88,11 @@ func (e *settingsEditor) read(in setting.Input, f *form.Field, what, text string
 	}
 	patch := e.patch
 	if err := in.Read(&patch, what, text); err != nil {
-		return withoutFlag(err, in.Name, what)
+		return err
 	}
 	// Checking after each field attributes a value that is out of range to that field.
 	if err := setting.Check(new(patch.Apply(defaultSettings(false)))); err != nil {
-		return withoutFlag(err, in.Name, what)
+		return err
 	}
 	e.patch = patch
 	return nil
@@ -103,13 +103,6 @@ func (e *settingsEditor) isDailyAtATime() bool {
 	seconds, err := input.Every(everyInput, form.FieldNamed(e.fields, everyInput).Input())
 	isDaily := err == nil && time.Duration(seconds)*time.Second == day
 	return isDaily && form.FieldNamed(e.fields, atInput).Input() != ""
-}
-
-// withoutFlag replaces the name of a command-line flag in an error.
-func withoutFlag(err error, flag, what string) error {
-	e := *problem.AsError(err)
-	e.Msg = phrase.Of(strings.Replace(e.Msg.String(), "--"+flag, what, 1))
-	return &e
 }
 
 // durationInputs are the settings whose text is a duration.

@@ -3,21 +3,14 @@ package web
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/hint"
-	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/sharecount"
 	"btrmesh/mesh/web/remedy"
-)
-
-// Codes of the causes that the overview treats specially.
-const (
-	taskCodes = "task." // a prefix
 )
 
 // Limits of a card.
@@ -55,10 +48,8 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 		card.Findings = slices.Clone(c.Warnings[:min(len(c.Warnings), maxFindings)])
 	}
 	for i, finding := range card.Findings {
-		card.Findings[i].Text = l.withTaskTitle(finding.Text, finding, st.Send)
-	}
-	if len(c.Warnings) > 0 {
-		card.Title = l.withTaskTitle(phrase.Of(card.Title), c.Warnings[0], st.Send).String()
+		isNew := func(h hint.Hint) bool { return !slices.ContainsFunc(c.Hints, h.Equal) }
+		card.Findings[i].Hints = seq.Filter(finding.Hints, isNew)
 	}
 	switch {
 	case !c.SnoozedUntil.IsZero():
@@ -120,19 +111,6 @@ func offerRoom(cards []causeCard, places []storagePlace) {
 			cards[i].Links = append(cards[i].Links, p.RoomLinks()...)
 		}
 	}
-}
-
-// withTaskTitle names a task by its share and its place, if it is the subject of a condition and starts its text.
-func (l locale) withTaskTitle(text phrase.Text, about control.Condition, tasks []control.Task) phrase.Text {
-	i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Name == about.Subject })
-	rest, startsWithName := strings.CutPrefix(text.String(), about.Subject+" ")
-	if !strings.HasPrefix(about.Code, taskCodes) || i < 0 || !startsWithName {
-		return text
-	}
-	if tasks[i].LocalOnly {
-		return phrase.Sprintf("Saving restore points of %s %s", tasks[i].Share, rest)
-	}
-	return phrase.Sprintf("Copying %s %s", l.TaskTitle(tasks[i]), rest)
 }
 
 // heldFor returns the index in st.Receive of a replica from an appliance that could be failed over, or -1.

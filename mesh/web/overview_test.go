@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/glossary"
@@ -141,9 +142,9 @@ func TestMassChange_PromisesOnlyIntactRestorePoints(t *testing.T) {
 
 func TestCauseCard_NamesATaskByShareAndPlace(t *testing.T) {
 	l := locale{names: glossary.Glossary{Self: "nas-a"}}
-	st := control.Status{Send: []control.Task{{Name: "Bucher-backup", Share: "Bücher", Target: "nas-a", TargetPool: "backup"}}}
-	failed := control.Condition{Code: "task.failed", Subject: "Bucher-backup", Text: "Bucher-backup failed: no space."}
-	card := l.causeCardOf(control.Cause{Text: failed.Text, Warnings: []control.Condition{failed}}, st)
+	task := phrase.Task("Bucher-backup", "Bücher", "nas-a:backup")
+	failed := control.Condition{Code: "task.failed", Subject: "Bucher-backup", Text: task + " failed: no space."}
+	card := l.causeCardOf(control.Cause{Text: failed.Text, Warnings: []control.Condition{failed}}, control.Status{})
 	if want := "Copying Bücher to backup failed: no space"; card.Title != want {
 		t.Errorf("the title is %q, want %q", card.Title, want)
 	}

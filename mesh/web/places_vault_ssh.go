@@ -137,27 +137,26 @@ func (a *vaultAccess) askForHostKey(refusal *problem.Error) *form.Question {
 		Text:  "It identifies the server. Your login is sent only after you confirm it.",
 		Param: form.AnswerParam(hostKeyInput), Answer: fingerprint,
 	}
-	for _, fact := range refusal.Facts[:len(refusal.Facts)-1] { // the button replaces the last
-		text, command, _ := strings.Cut(fact.String(), ": ")
-		q.Advice = append(q.Advice, form.Advice{Text: say.Capital(text), Command: command})
-	}
 	known, _ := sftp.ParseLocation(a.knownLocation) // the zero value for another kind of storage
 	if expectedAnother := a.HostKey != "" || known.Address() == at.Address(); expectedAnother {
 		q.Text = refusal.Msg
 		q.Danger = true
+		q.Advice = []form.Advice{{Text: "The server may have been reinstalled, or another machine may be posing as it"}}
 	}
+	q.Advice = append(q.Advice, form.Advice{
+		Text: "Compare it with the provider's fingerprints, or run this on the server", Command: sftp.ShowFingerprints,
+	})
 	return q
 }
 
 // askToInstallKey shows the public key that a server does not accept yet. It returns nil for a refused password.
 func askToInstallKey(refusal *problem.Error) *form.Question {
-	if refusal.Args[problem.ArgPublicKey] == "" || len(refusal.Facts) < 3 {
+	if refusal.Args[problem.ArgPublicKey] == "" || len(refusal.Facts) < 2 {
 		return nil
 	}
 	return &form.Question{
 		Title: "Add this key on the server", Text: phrase.Sprintf("%s %s", refusal.Msg, say.Capital(refusal.Facts[0].String())),
-		Code: phrase.Strings(refusal.Facts[1 : len(refusal.Facts)-1]), // the last is about flags
-
+		Code:   phrase.Strings(refusal.Facts[1:]),
 		Advice: []form.Advice{{Text: "To log in with a password instead, enter it below"}}, Button: "Try again",
 	}
 }

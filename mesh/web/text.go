@@ -8,8 +8,8 @@ import (
 )
 
 // openers are first words of messages that are not names.
-var openers = strings.Fields("a all an at both cannot choose disk first give invalid it its many nested no none nothing only other " +
-	"pool possible replicas restores retention runs several shares snapshot snapshots " +
+var openers = strings.Fields("a all an at both cannot choose copying disk first give invalid it its many nested no none nothing only other " +
+	"pool possible replicas restores retention runs saving several shares snapshot snapshots " +
 	"the there these this too unknown unsent vault wrong " +
 	// These begin hints.
 	"after afterwards ask compare deal delete each first for frees if in keep lists make mount next on once or plug " +

@@ -32,6 +32,9 @@ func ParseHostKey(text string) (HostKey, error) {
 	return HostKey{Fingerprint: found[1]}, nil
 }
 
+// ShowFingerprints is the command that prints the fingerprints of the server on which it runs.
+const ShowFingerprints = "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"
+
 // HostKeyError is the backend.ErrUnavailable of a server without the expected key. That server has not seen the login.
 type HostKeyError struct {
 	Host           string

@@ -97,7 +97,7 @@ func (v *Vault) diagnose(err error) (problem string, hints hint.List) {
 	case errors.As(err, new(*sftp.HostKeyError)):
 		return fmt.Sprintf("vault %s is not used, because its server was reinstalled or another machine poses as it: %.300s", v.name, err),
 			hint.List{
-				hint.Shell(showFingerprints).ForOthers().Intro("to see the true fingerprints, run this on the server"),
+				hint.Shell(sftp.ShowFingerprints).ForOthers().Intro("to see the true fingerprints, run this on the server"),
 				addAgain.WithBlank("--host-key", "FINGERPRINT").Intro("if the new one is among them"),
 			}
 	case errors.Is(err, sftp.ErrLoginRefused):

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/vault/backend"
@@ -148,8 +149,6 @@ func (v *Vault) retryLogin() {
 	}
 }
 
-const showFingerprints = "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"
-
 // explainSSH is explainAdd for an SSH server.
 func explainSSH(req Request, err error) *problem.Error {
 	if mismatch, isMismatch := errors.AsType[*sftp.HostKeyError](err); isMismatch {
@@ -157,8 +156,8 @@ func explainSSH(req Request, err error) *problem.Error {
 		if mismatch.Expected.Fingerprint != "" {
 			e = e.Fact("the server may have been reinstalled, or another machine may be posing as it")
 		}
-		return e.Fact("compare it with the provider's fingerprints, or run this on the server: %s", showFingerprints).
-			Fact("if it is right, %s", phrase.Option("give it with --host-key", "enter it as the host key"))
+		return e.Fact("compare it with the provider's fingerprints, or run this on the server: %s", sftp.ShowFingerprints).
+			Hint(hint.Say("if it is right, %s", phrase.Option("give it with --host-key", "enter it as the host key")))
 	}
 	if errors.Is(err, sftp.ErrLoginRefused) {
 		return errLoginNeeded(req, err)
@@ -190,6 +189,7 @@ func errLoginNeeded(req Request, refusal error) *problem.Error {
 	default:
 		e = problem.Errorf(problem.CodeLoginNeeded, "%s needs the password or an SSH key of %s.", account.Host, account.User)
 	}
-	return e.Fact("%s", phrase.ForTerminal("for another login, give --ssh-key FILE, or --credentials FILE with the line "+
-		sftp.PasswordVariable+"=PASSWORD"))
+	other := phrase.Option("give --ssh-key FILE, or --credentials FILE with the line "+sftp.PasswordVariable+"=PASSWORD",
+		"enter a password or a private key")
+	return e.Hint(hint.Say("for another login, %s", other))
 }

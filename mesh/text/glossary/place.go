@@ -98,6 +98,11 @@ func (g Glossary) ForPage(text phrase.Text, when func(time.Time) string) string 
 			return g.Place(term.Value)
 		case phrase.KindReplica:
 			return g.Replica(term.Value)
+		case phrase.KindTask:
+			if term.Place == "" {
+				return "saving restore points of " + term.Description
+			}
+			return "copying " + term.Description + " to " + g.Place(term.Place)
 		case phrase.KindSnapshot:
 			if taken, err := time.Parse(snapshotLayout, term.Value); err == nil {
 				return "from " + when(taken)

@@ -116,20 +116,28 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 		lateness = health.OK
 	}
 	if lateness != health.OK {
-		c.Text = phrase.Sprintf("%s is late (lag %s, interval %s)", t.Name,
+		c.Text = phrase.Sprintf("%s is late (lag %s, interval %s)", subjectOf(t),
 			quantity.Duration(quantity.Seconds(*t.LagSeconds).Round(time.Second)), input.SecondsText(t.EverySeconds))
 	}
 	switch {
 	case !t.Enabled:
 		return c, false
 	case t.State == control.StateRefused:
-		c.Code, c.Level, c.Text = warncode.RefusedTask(t.Code), control.Critical, phrase.Sprintf("%s is refused", t.Name)
+		c.Code, c.Level, c.Text = warncode.RefusedTask(t.Code), control.Critical, phrase.Sprintf("%s is refused", subjectOf(t))
 	case lateness == health.Critical:
 		c.Level = control.Critical
 	case t.State == control.StateFailed:
-		c.Code, c.Text = warncode.TaskFailed, phrase.Sprintf("%s failed", t.Name)
+		c.Code, c.Text = warncode.TaskFailed, phrase.Sprintf("%s failed", subjectOf(t))
 	case t.State != control.StateLate || lateness == health.OK:
 		return c, false
 	}
 	return c, true
+}
+
+// subjectOf names t at the start of a clause.
+func subjectOf(t control.Task) phrase.Text {
+	if t.LocalOnly {
+		return phrase.Task(t.Name, t.Share, "")
+	}
+	return phrase.Task(t.Name, t.Share, t.Target+":"+t.TargetPool)
 }
