@@ -36,6 +36,7 @@ type move struct {
 	isRollback    bool
 	isUndo        bool
 	canRename     bool
+	undo          shareWork // stops and reverses the work; nil unless the job can be cancelled
 }
 
 // shareForm completes a form that shows the consequences of work, and then does it as a job.
@@ -52,8 +53,12 @@ func (s *Server) shareForm(f *form.Form, m move, selection form.ShareSelection, 
 		return describe(plan).consequences(selection), err
 	}
 	f.Submit = func(ctx context.Context) (form.Outcome, error) {
-		return s.jobs.runAs(ctx, &job{Title: m.title, Resumes: m.isRollback}, func(ctx context.Context, j *job) (form.Outcome, error) {
+		running := &job{Title: m.title, Resumes: m.isRollback, Cancellable: m.undo != nil}
+		return s.jobs.runAs(ctx, running, func(ctx context.Context, j *job) (form.Outcome, error) {
 			last, err := work.result(ctx, selection.Chosen, control.Dry{}, j.follow)
+			if err != nil && cancelledByUser(ctx) {
+				return m.cancel(context.WithoutCancel(ctx), selection.Chosen), err
+			}
 			if err != nil && len(last.Shares) > 1 { // the others may have succeeded
 				failure := problem.AsError(err)
 				for _, line := range describe(last).outcome().Details {
@@ -70,6 +75,18 @@ func (s *Server) shareForm(f *form.Form, m move, selection form.ShareSelection, 
 		})
 	}
 	return f
+}
+
+// cancel undoes the work on some shares. The outcome says so if that fails.
+func (m move) cancel(ctx context.Context, shares []string) form.Outcome {
+	last, err := m.undo.result(ctx, shares, control.Dry{}, func(control.Operation) error { return nil })
+	if err == nil && last.Error != nil {
+		err = last.Error
+	}
+	if err != nil {
+		return form.Outcome{Details: []phrase.Text{phrase.Sprintf("It could not be undone: %v", err)}}
+	}
+	return form.Outcome{}
 }
 
 // The states that the rollback form offers.
@@ -309,6 +326,11 @@ func (s *Server) handoverForm(r *http.Request, f *form.Form, m move, req control
 		return nil, err
 	}
 	f.Fields = []*form.Field{to}
+	if !req.ForGood {
+		m.undo = func(ctx context.Context, shares []string, _ control.Dry, send func(control.ShareOperation) error) error {
+			return s.API.HandOverShares(ctx, control.HandOverShares{Shares: shares, To: req.To, Undo: true}, send)
+		}
+	}
 	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
 		asked := req
 		asked.Shares = shares

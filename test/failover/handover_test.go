@@ -138,6 +138,33 @@ func TestTakeBack_DuringHandover(t *testing.T) {
 	})
 }
 
+func TestUndoHandover_StopsOneThatIsStillSending(t *testing.T) {
+	meshtest.SkipIfRace(t)
+	for name, shares := range map[string][]string{"all": nil, "named": {"photos"}} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
+				time.Sleep(5 * time.Second)
+				a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
+				a.Volume.Slow(1 << 10)
+				ended := make(chan error)
+				go func() {
+					_, err := a.HandOver(b.Name, "photos")
+					ended <- err
+				}()
+				time.Sleep(10 * time.Second)
+				undone, err := a.UndoHandover(shares...)
+				if err != nil || len(undone.Shares) != 1 || undone.Shares[0].Unchanged {
+					f.T.Errorf("the undo returns %+v, %v", undone.Shares, err)
+				}
+				a.Volume.Slow(0)
+				meshtest.WantCode(f.T, <-ended, problem.CodeNotHandedOver)
+				time.Sleep(time.Minute)
+				a.Write("photos", map[string]string{"still": "writable"})
+			})
+		})
+	}
+}
+
 func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
 	meshtest.WithTwoTargets(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		a.NewShare("photos", map[string]string{"one": "1"})

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,10 +95,9 @@ func (h *handingOver) run(ctx context.Context) error {
 			ungranted = append(ungranted, t.TargetPool)
 		}
 	}
-	begun := make([]tasks.Handover, len(roots))
+	begun, failures := h.beginAll(ctx, roots, unsent)
 	for i, t := range roots {
-		begun[i], err = h.begin(ctx, t, unsent[i])
-		change := revert.Change{Share: t.Share, Pool: t.PoolName, Task: t.Name, Nested: len(begun[i].Nested), Err: err}
+		change := revert.Change{Share: t.Share, Pool: t.PoolName, Task: t.Name, Nested: len(begun[i].Nested), Err: failures[i]}
 		change.Unchanged = lifecycle.PhaseOf(t) == task.HandedOver && begun[i].Unchanged
 		change.Notices = h.freezeNotices(begun[i].Share)
 		if len(begun[i].Omitted) > 0 && !h.dry {
@@ -188,8 +188,32 @@ func (h *handingOver) linksOf(ctx context.Context, wanted []*sharetree.Share) (l
 	return links, stored, nil
 }
 
+// beginAll calls begin for one share after another. An undo can stop each until it has begun.
+func (h *handingOver) beginAll(ctx context.Context, roots []state.Task, unsent []bool) (begun []tasks.Handover, failures []error) {
+	contexts := slices.Repeat([]context.Context{ctx}, len(roots))
+	removals := slices.Repeat([]func(){func() {}}, len(roots))
+	for i, t := range roots {
+		if !h.dry && !lifecycle.PhaseOf(t).InHandover() {
+			contexts[i], removals[i] = h.pending.add(ctx, t)
+		}
+	}
+	for i, t := range roots {
+		one, err := h.begin(contexts[i], t, unsent[i])
+		if err != nil {
+			err = cmp.Or(context.Cause(contexts[i]), err)
+		}
+		removals[i]()
+		begun = append(begun, one)
+		failures = append(failures, err)
+	}
+	return begun, failures
+}
+
 // begin starts the handover of a share with all of its nested subvolumes.
 func (h *handingOver) begin(ctx context.Context, t state.Task, unsent bool) (tasks.Handover, error) {
+	if ctx.Err() != nil {
+		return tasks.Handover{}, context.Cause(ctx)
+	}
 	ignore := func(string, uint64) error { return nil }
 	planned, err := h.Tasks.HandOver(ctx, t, true, ignore)
 	if err != nil {

@@ -64,6 +64,7 @@ type Deps struct {
 // Service is safe for concurrent use.
 type Service struct {
 	Deps
+	pending pendingHandovers
 }
 
 // New returns a Service.

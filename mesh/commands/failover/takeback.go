@@ -28,17 +28,26 @@ func (svc *Service) UndoHandover(target certs.ID, names []string) revert.Work {
 		if err != nil {
 			return revert.Changes{}, err
 		}
+		own := sharetree.Of(inv).On(svc.Me)
+		stopped := svc.stopPending(own, target, names, dry)
 		table, err := state.Read(svc.Store, shares.Read)
 		if err != nil {
 			return revert.Changes{}, err
 		}
-		frozen, others, err := toTakeBack(sharetree.Of(inv).On(svc.Me), table, target, names)
+		frozen, others, err := toTakeBack(own, table, target, names)
 		if err != nil {
 			return revert.Changes{}, err
 		}
 		var result revert.Changes
+		for _, t := range stopped {
+			if !slices.ContainsFunc(frozen, func(begun state.Task) bool { return begun.Name == t.Name }) {
+				result.Shares = append(result.Shares, revert.Change{Share: t.Share, Pool: t.PoolName, Task: t.Name})
+			}
+		}
 		for _, s := range others {
-			result.Shares = append(result.Shares, revert.Change{Share: s.Name, Pool: s.PoolName, Unchanged: true})
+			if !slices.ContainsFunc(stopped, func(t state.Task) bool { return isRootOf(t, s) }) {
+				result.Shares = append(result.Shares, revert.Change{Share: s.Name, Pool: s.PoolName, Unchanged: true})
+			}
 		}
 		for _, t := range frozen {
 			p.Step("%s: undoing the handover", t.Share)
@@ -46,6 +55,22 @@ func (svc *Service) UndoHandover(target certs.ID, names []string) revert.Work {
 		}
 		return result, result.Failure()
 	})
+}
+
+// stopPending stops the selected handovers that have not begun, and returns their outermost tasks.
+func (svc *Service) stopPending(own []*sharetree.Share, target certs.ID, names []string, dry bool) []state.Task {
+	named := sharetree.Select(own, names...)
+	stopped := svc.pending.stop(func(t state.Task) bool {
+		isNamed := len(names) == 0 || slices.ContainsFunc(named, func(s *sharetree.Share) bool { return isRootOf(t, s) })
+		return isNamed && cmp.Or(target, t.Target) == t.Target
+	}, dry)
+	slices.SortFunc(stopped, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
+	return stopped
+}
+
+// isRootOf reports whether t copies s or a share around it.
+func isRootOf(t state.Task, s *sharetree.Share) bool {
+	return slices.ContainsFunc(append(s.Around(), s), func(outer *sharetree.Share) bool { return outer.Subvolume == t.ShareUUID })
 }
 
 // toTakeBack returns the outermost task of each selected handover, and the named shares that are in none.
