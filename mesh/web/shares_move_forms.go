@@ -246,7 +246,7 @@ func (s *Server) takeOverForm(r *http.Request, f *form.Form, m move, call takeOv
 	if err != nil {
 		return nil, err
 	}
-	if query := r.URL.Query(); query.Get("from") == "" && query.Get("shares") != "" { // their replicas tell
+	if shares := form.SelectionOf(r.Form); r.FormValue("from") == "" && len(shares.Chosen)+len(shares.Offered) > 0 { // their replicas tell
 		from.Options = slices.DeleteFunc(from.Options, func(o form.Option) bool { return o.Value == "" })
 		from.Options = slices.Insert(from.Options, 0, form.Option{Value: "", Label: "The appliance that has the shares"})
 		from.Read = form.Into(&req.From, form.Verbatim)

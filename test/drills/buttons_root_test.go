@@ -67,9 +67,45 @@ func (d *drill) press(on *appliance, link string) error {
 		return nil
 	}
 	d.note("button: %s", key)
-	_, err = d.open(on, to.RequestURI())
+	page, err := d.open(on, to.RequestURI())
+	if err == nil {
+		err = d.previewAsShown(on, page)
+	}
 	d.pressed[key] = err == nil
 	return err
+}
+
+// previewAsShown fails if a form has a preview, but then rejects the input that it came with.
+func (d *drill) previewAsShown(on *appliance, page *html.Node) error {
+	f, _ := meshtest.FormIn(page)
+	for n := range page.Descendants() {
+		if attribute(n, "class") == "problem" { // it asks for more
+			return nil
+		}
+	}
+	if !f.HasPreview {
+		return nil
+	}
+	client, err := on.webClient()
+	if err != nil {
+		return err
+	}
+	f.Values.Set("preview", "yes")
+	request, err := http.NewRequestWithContext(d.t.Context(), http.MethodPost, on.webRoot().String()+f.Action,
+		strings.NewReader(f.Values.Encode()))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	shown, err := send(client, request)
+	if err == nil && strings.Contains(shown, "aria-invalid") {
+		return fmt.Errorf("%s of %s rejects its own input %v: %s", f.Action, on.name, f.Values, meshtest.Text(d.t, shown))
+	}
+	return err
+}
+
+func (a *appliance) webRoot() *url.URL {
+	return &url.URL{Scheme: "http", Host: a.address + ":" + webPort}
 }
 
 // open returns the main part of a page. It fails for an error page, and for words that are meant for a terminal.
@@ -99,7 +135,7 @@ func (d *drill) fetch(on *appliance, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	root := &url.URL{Scheme: "http", Host: on.address + ":" + webPort}
+	root := on.webRoot()
 	source, err := d.get(client, root.String()+path)
 	if err != nil || !*inChromium {
 		return source, err
@@ -123,6 +159,11 @@ func (l *lab) get(client *http.Client, address string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return send(client, request)
+}
+
+// send returns the body of a successful answer.
+func send(client *http.Client, request *http.Request) (string, error) {
 	answer, err := client.Do(request)
 	if err != nil {
 		return "", err

@@ -15,6 +15,8 @@ type Form struct {
 	Values url.Values
 	Open   []string // the names of the controls outside any folded section
 	Text   string   // of the whole page
+
+	HasPreview bool
 }
 
 // OpenForm loads a page and reads its main form.
@@ -28,16 +30,26 @@ func (b *Browser) ReadForm(page string) Form {
 	b.T.Helper()
 	root, err := html.Parse(strings.NewReader(page))
 	b.Check(err)
-	f := Form{Values: url.Values{}, Text: Text(b.T, page)}
+	f, hasForm := FormIn(root)
+	f.Text = Text(b.T, page)
+	if !hasForm {
+		b.T.Fatalf("the page has no form: %s", f.Text)
+	}
+	return f
+}
+
+// FormIn reads the main form below a node, without its Text.
+func FormIn(root *html.Node) (f Form, hasForm bool) {
 	for n := range root.Descendants() {
 		if class, _ := attribute(n, "class"); n.Data == "form" && strings.HasPrefix(class, "dialog") {
+			f.Values = url.Values{}
 			f.Action, _ = attribute(n, "action")
+			_, f.HasPreview = attribute(n, "data-preview")
 			f.read(n, false)
-			return f
+			return f, true
 		}
 	}
-	b.T.Fatalf("the page has no form: %s", f.Text)
-	return f
+	return f, false
 }
 
 func (f *Form) read(n *html.Node, isFolded bool) {
