@@ -67,20 +67,24 @@ func (a *API) showPolicyChange(ctx context.Context, c policy.Change, set task.Pa
 
 // showGoals renders shares, those with the fewest copies first.
 func (a *API) showGoals(goals []placement.Goal) []control.PolicyShare {
-	current := map[btrfs.UUID]int{}
-	away := map[btrfs.UUID]int{}
+	assessed := map[btrfs.UUID]health.Protection{}
 	for _, p := range health.Assess(a.svc.Inventory.Current(), a.Now()) {
-		current[p.Share.Subvolume] = p.CurrentCopies()
-		away[p.Share.Subvolume] = p.AwayCopies()
+		if p.Share.Appliance == a.Me {
+			assessed[p.Share.Subvolume] = p
+		}
 	}
 	shares := []control.PolicyShare{}
 	for _, g := range goals {
-		share := control.PolicyShare{Share: g.Share.Name, Pool: g.Share.PoolName, Copies: int64(current[g.Share.UUID]), Targets: []string{}}
-		share.Away = int64(away[g.Share.UUID])
+		share := control.PolicyShare{Share: g.Share.Name, Pool: g.Share.PoolName, Targets: []string{}}
 		share.Shortage, share.Hint = a.svc.View.Shortage(g)
+		var names []string
 		for _, t := range g.Tasks {
+			names = append(names, t.Name)
 			share.Targets = append(share.Targets, a.svc.View.Target(state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}))
 		}
+		current, away := assessed[g.Share.UUID].CountOfTasks(names)
+		share.Copies = int64(current)
+		share.Away = int64(away)
 		shares = append(shares, share)
 	}
 	sharetree.MarkParts(shares, func(row *control.PolicyShare) (string, string, *string) { return row.Pool, row.Share, &row.PartOf })

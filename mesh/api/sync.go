@@ -237,7 +237,7 @@ func (a *API) applyPolicies(ctx context.Context, scope syncScope, place syncPlac
 			continue
 		}
 		trouble, fix := a.svc.View.Shortage(g)
-		e := problem.Errorf(problem.CodeSyncIncomplete, "a copy has no place: %s.", trouble)
+		e := problem.Errorf(problem.CodeSyncIncomplete, "a copy cannot be placed: %s.", trouble)
 		if !fix.IsZero() {
 			e = e.Hint(fix)
 		}

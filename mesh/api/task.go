@@ -124,6 +124,11 @@ func (a *API) EnableTask(ctx context.Context, req control.TaskRequest) (control.
 	if err != nil {
 		return control.TaskChange{}, err
 	}
+	if t.Policy != "" && !req.DryRun { // the policy has reported the missing copy
+		if err := a.svc.Policies.Reconcile(ctx); err != nil {
+			a.Log.Warn("policies not applied", "err", err)
+		}
+	}
 	return a.showChange(change, req.Would("enable task %s", t.Name)), nil
 }
 

@@ -193,7 +193,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 			return
 		}
 		if !errors.Is(err, form.ErrUnconfirmed) {
-			status = problem.AsError(err).Status()
+			status = statusOfRefusal(problem.AsError(err))
 		}
 	}
 	if submitted {
@@ -201,6 +201,15 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	}
 	f.LoadPreview(ctx, invalid)
 	s.write(w, r, "form", status, page{Tab: v.tab, Data: f})
+}
+
+// statusOfRefusal returns the HTTP status of a form that is shown again. A failed run is no fault of the server, and a proxy may
+// replace the page of one.
+func statusOfRefusal(e *problem.Error) int {
+	if e.Exit == problem.ExitTransfer {
+		return http.StatusConflict
+	}
+	return e.Status()
 }
 
 // param returns a parameter from the path, the form or the query.

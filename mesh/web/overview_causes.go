@@ -62,7 +62,7 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	}
 	if c.Code == warncode.ShareTakenOver { // it is a note only for scripts
 		card.Tone = warn
-		card.Advice = "Files that clients save here are not copied, and a failback moves them to a pinned restore point."
+		card.Advice = "Files that clients save here do not reach the appliance that has taken over, and a failback moves them to a pinned restore point."
 	}
 	if c.Level == control.Note { // its card has a button for that
 		card.Hints = seq.Filter(card.Hints, func(fix hint.Hint) bool {

@@ -30,6 +30,7 @@ type copyStateCase struct {
 	hint   string // in the status of nas-b
 
 	endangersShare bool // although the state is no problem
+	warnsHolder    bool // likewise
 }
 
 var copyStateCases = map[string]copyStateCase{
@@ -40,6 +41,10 @@ var copyStateCases = map[string]copyStateCase{
 	},
 	"away": {
 		kinds: []placeKind{onDisk, inVault}, change: (*oneCopy).unplug, want: copystate.Away, reason: copystate.ReasonUnplugged, word: "Away",
+	},
+	"service off on the holder": {
+		kinds: []placeKind{onNAS}, want: copystate.Paused, reason: copystate.ReasonHolderOff, word: "Paused",
+		change: func(c *oneCopy) { c.b.SwitchService(false) }, hint: "btrmesh service on", warnsHolder: true,
 	},
 	"late": {
 		kinds: []placeKind{onNAS}, want: copystate.Late, reason: copystate.ReasonSourceOff, word: "Late",

@@ -160,7 +160,7 @@ func (want copyStateCase) check(c *oneCopy) {
 			}
 		}
 		c.wantWords(m, st, want.want, want.word)
-		wantSignals(m, st, want.want.IsProblem() || want.endangersShare)
+		wantSignals(m, st, want.want.IsProblem() || want.endangersShare || (want.warnsHolder && m == c.holder))
 		if text := fmt.Sprint(st.Warnings, st.Verdict.Paused); m == c.b && !strings.Contains(text, want.hint) {
 			m.T.Errorf("nas-b lacks the hint %q: %s", want.hint, text)
 		}

@@ -44,7 +44,7 @@ func (s State) IsProblem() bool { return s.Compare(Paused) > 0 }
 // Reason says why a copy is in its state.
 type Reason string
 
-// The reasons, grouped by state. A place or source that is offline also explains Late.
+// The reasons, grouped by state. A place or source that is offline also explains Late, and a service that is off Paused.
 const (
 	ReasonFirstCopy  Reason = "first_copy"
 	ReasonCatchingUp Reason = "catching_up"

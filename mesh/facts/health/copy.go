@@ -174,10 +174,13 @@ func (c Copy) IsRefusedByHolder() bool {
 	return c.Health.State == copystate.Refused && c.Health.Reason.IsOfHolder()
 }
 
-// AwayCopies counts the copies whose places are away as planned. It is zero for a share that is at risk.
-func (p Protection) AwayCopies() int {
-	if p.Severity != OK {
-		return 0
+// CountOfTasks counts the current copies that some tasks of the share's appliance write, and those whose places are away as
+// planned. None counts as away while the share is at risk.
+func (p Protection) CountOfTasks(names []string) (current, away int) {
+	isOfTasks := func(c Copy) bool { return c.ID.Source == p.Share.Appliance && slices.Contains(names, c.Writer.Name) }
+	current = len(seq.Filter(p.Copies, func(c Copy) bool { return isOfTasks(c) && c.staysCurrent() }))
+	if p.Severity == OK {
+		away = len(seq.Filter(p.AllCopies(), func(c Copy) bool { return isOfTasks(c) && c.Health.State == copystate.Away }))
 	}
-	return len(seq.Filter(p.AllCopies(), func(c Copy) bool { return c.Health.State == copystate.Away }))
+	return current, away
 }

@@ -129,6 +129,9 @@ func judgeAge(inv *inventory.Inventory, p Protection, c Copy) Standing {
 	case len(c.Missing) > 0:
 		return Standing{copystate.Incomplete, copystate.ReasonMissingParts}
 	}
+	if reason := serviceOffFor(inv, p.Share, c.Writer); reason != "" {
+		return Standing{copystate.Paused, reason}
+	}
 	return Standing{State: copystate.Current}
 }
 
@@ -162,18 +165,27 @@ func silenceOf(inv *inventory.Inventory, c Copy) copystate.Reason {
 
 // delayOf says why a share is not sent to a place that is there. writer may be zero.
 func delayOf(inv *inventory.Inventory, share inventory.ShareID, writer inventory.Task) copystate.Reason {
-	isOff := func(m inventory.Member) bool { return !m.At.IsZero() && !m.ServiceOn }
-	source, _ := inv.Member(share.Appliance)
-	holder, _ := inv.Member(writer.Target)
-	switch {
-	case !source.Online:
+	switch off := serviceOffFor(inv, share, writer); {
+	case !isOnline(inv, share):
 		return copystate.ReasonSourceOffline
-	case isOff(source):
-		return copystate.ReasonSourceOff
-	case isOff(holder):
-		return copystate.ReasonHolderOff
+	case off != "":
+		return off
 	case writer.Drift == inventory.Unreadable:
 		return copystate.ReasonSourceUnreadable
 	}
 	return copystate.ReasonNoRun
+}
+
+// serviceOffFor says which end of a copy has its replication service off, or returns "". writer may be zero.
+func serviceOffFor(inv *inventory.Inventory, share inventory.ShareID, writer inventory.Task) copystate.Reason {
+	isOff := func(m inventory.Member) bool { return !m.At.IsZero() && !m.ServiceOn }
+	source, _ := inv.Member(share.Appliance)
+	holder, _ := inv.Member(writer.Target)
+	switch {
+	case isOff(source):
+		return copystate.ReasonSourceOff
+	case isOff(holder):
+		return copystate.ReasonHolderOff
+	}
+	return ""
 }

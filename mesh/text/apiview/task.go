@@ -268,9 +268,11 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 	switch {
 	case t.Busy != "":
 		why = phrase.Of(t.Busy)
+	case failed && (last.State == state.Done || last.State == state.Paused):
+		// An interrupted run stays open until the target says how it ended, so last is an earlier one.
+		why = "its last run was interrupted, and is retried automatically"
 	case failed:
-		// An interrupted run stays open until the target says how it ended, so last may be an earlier success.
-		why = cmp.Or(runs.ReasonOf(*last), "its last run was interrupted, and is retried automatically")
+		why = runs.ReasonOf(*last)
 	}
 	switch every := health.Interval(t.Settings); {
 	case running:

@@ -15,6 +15,7 @@ func TestTaskState(t *testing.T) {
 	held := plan.Step{Kind: plan.Wait, Reason: "service is off"}
 	refused := &state.Run{State: state.Failed, Code: problem.CodeNotGranted, Args: map[string]string{"text": "nas-b says no."}}
 	broken := &state.Run{State: state.Failed, Code: problem.CodeInternal, Args: map[string]string{"text": "odd."}}
+	paused := &state.Run{State: state.Paused, Code: problem.CodeInterrupted, Args: map[string]string{"text": "it was turned off."}}
 	for name, c := range map[string]struct {
 		failures uint32
 		disabled bool
@@ -39,6 +40,9 @@ func TestTaskState(t *testing.T) {
 		"refused and late": {
 			failures: 9, last: refused, lag: time.Hour, step: next, want: control.StateRefused,
 			why: "nas-b says no",
+		},
+		"interrupted after a pause": {
+			failures: 1, last: paused, step: next, want: control.StateFailed, why: "its last run was interrupted, and is retried automatically",
 		},
 		"refused long ago": {last: refused, step: next, want: control.StateOK},
 		"failed":           {failures: 1, last: broken, step: next, want: control.StateFailed, why: "odd"},

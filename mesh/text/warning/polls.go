@@ -46,6 +46,13 @@ func (p *polls) end(err error) {
 	}
 }
 
+// noteCheck records that a check on request has succeeded. It says nothing about the background check.
+func (p *polls) noteCheck() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hasSucceeded = true
+}
+
 // isOverdue reports whether the checks have failed or hung for too long. The caller holds mu.
 func (p *polls) isOverdue(now time.Time) bool {
 	return !p.tryingSince.IsZero() && now.Sub(p.tryingSince) >= maxPollFailure
@@ -77,6 +84,6 @@ func (p *polls) withFailure(list []control.Condition, now time.Time) []control.C
 	return append([]control.Condition{failure}, list...)
 }
 
-// Stale reports whether Conditions may lack current problems, because no background check has succeeded yet
-// or none has for minutes.
+// Stale reports whether Conditions may lack current problems, because no check has succeeded yet,
+// or no background check has for minutes.
 func (svc *Service) Stale() bool { return svc.polls.isStale(time.Now()) }

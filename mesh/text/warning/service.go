@@ -170,7 +170,11 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 		return Result{}, err
 	}
 	svc.Space.RefreshReliefs(ctx)
-	return svc.judge(ctx, inv)
+	result, err := svc.judge(ctx, inv)
+	if err == nil {
+		svc.polls.noteCheck()
+	}
+	return result, err
 }
 
 // judge updates the conditions. It requests a run of each task whose replica needs one.
@@ -203,6 +207,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	var forgotten []control.Condition
 	r.Shares, forgotten = svc.withoutForgotten(me, r.Shares)
 	svc.addSilentSources(list, r.Shares)
+	svc.addStoppedShares(list, r.Shares)
 	svc.offerRemovals(list, r.Appliances, svc.Now())
 	tasks := withStandingFailures(r.Tasks)
 	moves := svc.moveConditions(tree)

@@ -2,6 +2,7 @@ package warning
 
 import (
 	"cmp"
+	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/phrase"
@@ -10,6 +11,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/health"
+	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 )
 
@@ -39,6 +41,20 @@ func (svc *Service) addSilentSources(list []control.Condition, shares []health.P
 		list[i].Scope.Shares = append(c.Scope.Shares, names...)
 		if steps := svc.View.Adviser.ForSilentSource(own[0].Share.Appliance, own); len(steps) > 0 {
 			list[i].Hints = c.Hints.Without(step.InviteSuccessor(c.Subject)).Append(steps...)
+		}
+	}
+}
+
+// addStoppedShares adds the shares that this appliance sends or receives to the warning that its service is off.
+func (svc *Service) addStoppedShares(list []control.Condition, shares []health.Protection) {
+	off := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == warncode.ServiceOff })
+	if off < 0 {
+		return
+	}
+	passesHere := func(t inventory.Task) bool { return t.Share.Appliance == svc.Me || t.Target == svc.Me }
+	for _, p := range shares {
+		if slices.ContainsFunc(p.Tasks, passesHere) {
+			list[off].Scope.Shares = append(list[off].Scope.Shares, p.Name)
 		}
 	}
 }
