@@ -268,7 +268,7 @@ func (c *oneCopy) wantWords(m *meshtest.Member, st control.Status, state copysta
 // wantSignals checks that a monitor hears of a problem exactly if there is one.
 func wantSignals(m *meshtest.Member, st control.Status, isProblem bool) {
 	report, _ := say.Style{}.Report(st, m.Cluster.Now())
-	doctor, err := m.Doctor(m.Ctx(), control.DoctorRequest{Only: "grants,late,replicas,protection"})
+	doctor, err := m.Doctor(m.Ctx(), control.DoctorRequest{Only: "service,grants,late,replicas,protection"})
 	m.Check(err)
 	for signal, isAlarmed := range map[string]bool{
 		"status --check": st.Exit() != problem.ExitOK,

@@ -81,7 +81,7 @@ func TestDoctor_ChecksPeer(t *testing.T) {
 			{Name: "reach", Result: control.CheckOK},
 			{
 				Appliance: "nas-b", Name: "service", Result: control.CheckWarn,
-				Text:  "the replication service is off on nas-b.",
+				Text:  "the replication service is off on nas-b; this affects photos.",
 				Fixes: hint.Texts("on nas-b: sudo btrmesh doctor --only service"),
 			},
 			{Appliance: "nas-b", Name: "reach", Result: control.CheckOK},
