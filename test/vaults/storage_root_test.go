@@ -71,11 +71,13 @@ func TestVault_ServerOnTheDataDiskIsNoCopy(t *testing.T) {
 	t.Parallel()
 	for name, serve := range map[string]func(t *testing.T, a *lab.Appliance, dir string) (access []string){
 		"REST": func(t *testing.T, a *lab.Appliance, dir string) []string {
+			t.Helper()
 			address := startRcloneIn(t, dir)
 			a.Forward(address)
 			return []string{"rest:http://" + address + "/vault"}
 		},
 		"S3": func(t *testing.T, a *lab.Appliance, dir string) []string {
+			t.Helper()
 			server := s3test.StartReal(t, s3test.Options{Dir: dir})
 			a.Forward(server.Location.Host)
 			must(t, os.WriteFile(a.Dir+"/login", []byte(server.Credentials), 0o600))

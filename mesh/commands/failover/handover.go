@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,30 +189,22 @@ func (h *handingOver) linksOf(ctx context.Context, wanted []*sharetree.Share) (l
 
 // beginAll calls begin for one share after another. An undo can stop each until it has begun.
 func (h *handingOver) beginAll(ctx context.Context, roots []state.Task, unsent []bool) (begun []tasks.Handover, failures []error) {
-	contexts := slices.Repeat([]context.Context{ctx}, len(roots))
-	removals := slices.Repeat([]func(){func() {}}, len(roots))
-	for i, t := range roots {
-		if !h.dry && !lifecycle.PhaseOf(t).InHandover() {
-			contexts[i], removals[i] = h.pending.add(ctx, t)
-		}
+	pending := &h.pending
+	if h.dry {
+		pending = new(pendingHandovers) // there is nothing to undo
 	}
-	for i, t := range roots {
-		one, err := h.begin(contexts[i], t, unsent[i])
-		if err != nil {
-			err = cmp.Or(context.Cause(contexts[i]), err)
-		}
-		removals[i]()
-		begun = append(begun, one)
-		failures = append(failures, err)
+	begun = make([]tasks.Handover, len(roots))
+	for i, one := range pending.add(roots) {
+		failures = append(failures, pending.begin(ctx, one, func(ctx context.Context) (err error) {
+			begun[i], err = h.begin(ctx, one.root, unsent[i])
+			return err
+		}))
 	}
 	return begun, failures
 }
 
 // begin starts the handover of a share with all of its nested subvolumes.
 func (h *handingOver) begin(ctx context.Context, t state.Task, unsent bool) (tasks.Handover, error) {
-	if ctx.Err() != nil {
-		return tasks.Handover{}, context.Cause(ctx)
-	}
 	ignore := func(string, uint64) error { return nil }
 	planned, err := h.Tasks.HandOver(ctx, t, true, ignore)
 	if err != nil {

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"btrmesh/internal/problem"
@@ -12,44 +13,67 @@ import (
 // them, so this is how an undo reaches them. The zero value is empty, and it is safe for concurrent use.
 type pendingHandovers struct {
 	mu  sync.Mutex
-	all map[*pendingHandover]struct{}
+	all []*pendingHandover
 }
 
 type pendingHandover struct {
 	root   state.Task
-	cancel context.CancelCauseFunc
+	cancel context.CancelCauseFunc // nil until it has its turn
 }
 
-// add returns a context that ends if the handover along root is stopped. The caller calls remove once it has begun or failed.
-func (p *pendingHandovers) add(ctx context.Context, root state.Task) (_ context.Context, remove func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	entry := &pendingHandover{root, cancel}
+func (h *pendingHandover) errUndone() error {
+	return problem.Errorf(problem.CodeNotHandedOver, "the handover of %s was undone.", h.root.Share)
+}
+
+// add lists the handovers along some outermost tasks. The caller calls begin for each.
+func (p *pendingHandovers) add(roots []state.Task) (added []*pendingHandover) {
+	for _, root := range roots {
+		added = append(added, &pendingHandover{root: root})
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.all == nil {
-		p.all = map[*pendingHandover]struct{}{}
+	p.all = append(p.all, added...)
+	return added
+}
+
+// begin calls work with a context that ends if h is stopped, and then removes h. It fails at once if h was stopped before.
+func (p *pendingHandovers) begin(ctx context.Context, h *pendingHandover, work func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	p.mu.Lock()
+	isListed := slices.Contains(p.all, h)
+	h.cancel = cancel
+	p.mu.Unlock()
+	if !isListed {
+		return h.errUndone()
 	}
-	p.all[entry] = struct{}{}
-	return ctx, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		delete(p.all, entry)
-		cancel(nil)
+	defer p.remove(h)
+	err := work(ctx)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
+	return err
+}
+
+func (p *pendingHandovers) remove(h *pendingHandover) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all = slices.DeleteFunc(p.all, func(other *pendingHandover) bool { return other == h })
 }
 
 // stop ends the handovers whose outermost task is selected, unless it is a dry run. It returns those tasks.
 func (p *pendingHandovers) stop(isSelected func(root state.Task) bool, dry bool) (roots []state.Task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for entry := range p.all {
-		if !isSelected(entry.root) {
-			continue
+	p.all = slices.DeleteFunc(p.all, func(h *pendingHandover) bool {
+		if !isSelected(h.root) {
+			return false
 		}
-		roots = append(roots, entry.root)
-		if !dry {
-			entry.cancel(problem.Errorf(problem.CodeNotHandedOver, "the handover of %s was undone.", entry.root.Share))
+		roots = append(roots, h.root)
+		if !dry && h.cancel != nil {
+			h.cancel(h.errUndone())
 		}
-	}
+		return !dry
+	})
 	return roots
 }

@@ -60,12 +60,10 @@ func (svc *Service) UndoHandover(target certs.ID, names []string) revert.Work {
 // stopPending stops the selected handovers that have not begun, and returns their outermost tasks.
 func (svc *Service) stopPending(own []*sharetree.Share, target certs.ID, names []string, dry bool) []state.Task {
 	named := sharetree.Select(own, names...)
-	stopped := svc.pending.stop(func(t state.Task) bool {
+	return svc.pending.stop(func(t state.Task) bool {
 		isNamed := len(names) == 0 || slices.ContainsFunc(named, func(s *sharetree.Share) bool { return isRootOf(t, s) })
 		return isNamed && cmp.Or(target, t.Target) == t.Target
 	}, dry)
-	slices.SortFunc(stopped, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
-	return stopped
 }
 
 // isRootOf reports whether t copies s or a share around it.
