@@ -108,7 +108,7 @@ func (f forest) add(it fstree.Item) {
 func (f forest) at(id uint64) *tree {
 	t := f[id]
 	if t == nil {
-		t = &tree{Subvolume: Subvolume{ID: id}}
+		t = &tree{ID: id}
 		f[id] = t
 	}
 	return t

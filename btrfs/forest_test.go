@@ -20,14 +20,14 @@ func (f forest) addSubvolume(id, parent, dir uint64, name string, flags uint64) 
 	binary.LittleEndian.PutUint64(root[208:], flags)
 	binary.LittleEndian.PutUint64(root[239:], 7)
 	root[247] = byte(id)
-	f.add(fstree.Item{Key: fstree.Key{ID: id, Kind: fstree.TypeRootItem}, Data: root})
+	f.add(fstree.Item{ID: id, Kind: fstree.TypeRootItem, Data: root})
 	if name == "" {
 		return
 	}
 	ref := make([]byte, 18, 18+len(name))
 	binary.LittleEndian.PutUint64(ref, dir)
 	binary.LittleEndian.PutUint16(ref[16:], uint16(len(name)))
-	f.add(fstree.Item{Key: fstree.Key{ID: id, Kind: fstree.TypeRootBackref, Offset: parent}, Data: append(ref, name...)})
+	f.add(fstree.Item{ID: id, Kind: fstree.TypeRootBackref, Offset: parent, Data: append(ref, name...)})
 }
 
 // dirs returns a DirPath backed by a map.

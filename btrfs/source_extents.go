@@ -57,7 +57,7 @@ func mappings(ctx context.Context, t fstree.Tree, number uint64, size int64) ite
 			if start >= end {
 				continue
 			}
-			if at < start && !yield(mapping{Range: inodes.Range{Start: at, End: start}}, nil) {
+			if at < start && !yield(mapping{Start: at, End: start}, nil) {
 				return
 			}
 			if !yield(mapping{inodes.Range{Start: start, End: end}, placeOf(e, it)}, nil) {
@@ -66,7 +66,7 @@ func mappings(ctx context.Context, t fstree.Tree, number uint64, size int64) ite
 			at = end
 		}
 		if at < size {
-			yield(mapping{Range: inodes.Range{Start: at, End: size}}, nil)
+			yield(mapping{Start: at, End: size}, nil)
 		}
 	}
 }

@@ -174,7 +174,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	p := parts{Resources: platform.Resources{Identity: identity, Clock: time.Now, Loopback: localSocket}}
+	p := parts{Identity: identity, Clock: time.Now, Loopback: localSocket}
 	defer func() { err = errors.Join(err, p.close()) }()
 	if err := p.open(ctx, cfg); err != nil {
 		return err

@@ -39,7 +39,7 @@ func fillUp(t *testing.T, pool string) (file string) {
 
 func put(s *Store, n uint64) error {
 	return s.Update(func(tx *Tx) error {
-		return tx.PutTask(Task{Name: "a", Progress: Progress{NextRun: n}, Share: strings.Repeat("x", 200)})
+		return tx.PutTask(Task{Name: "a", NextRun: n, Share: strings.Repeat("x", 200)})
 	})
 }
 

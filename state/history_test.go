@@ -10,8 +10,6 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
-
-	"btrmesh/state/task"
 )
 
 // naive is a reference implementation of Runs that scans all runs.
@@ -52,10 +50,8 @@ func TestRuns_MatchesFullScan(t *testing.T) {
 		err = s.Update(func(tx *Tx) error {
 			for i := range rapid.IntRange(0, 40).Draw(rt, "runs") {
 				r := Run{
-					Record: task.Record{
-						Task:   tasks.Draw(rt, "task"),
-						Number: uint64(i) << rapid.IntRange(0, 5).Draw(rt, "shift"), Started: noon.Add(time.Duration(i) * time.Second),
-					},
+					Task:   tasks.Draw(rt, "task"),
+					Number: uint64(i) << rapid.IntRange(0, 5).Draw(rt, "shift"), Started: noon.Add(time.Duration(i) * time.Second),
 					Side:  sides.Draw(rt, "side"),
 					Peer:  id(peers.Draw(rt, "peer")),
 					State: RunState(rapid.ByteRange(4, 9).Draw(rt, "state")),
@@ -114,8 +110,8 @@ func putRuns(t *testing.T, s *Store, n int, open ...uint64) {
 		update(t, s, func(tx *Tx) error {
 			for i := first; i < first+500 && i <= n; i++ {
 				r := Run{
-					Record: task.Record{Task: "a", Number: uint64(i), Started: noon.Add(time.Duration(i) * time.Second)},
-					Side:   Send, State: Done,
+					Task: "a", Number: uint64(i), Started: noon.Add(time.Duration(i) * time.Second),
+					Side: Send, State: Done,
 				}
 				if slices.Contains(open, r.Number) {
 					r.State = Sending

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
-
-	"btrmesh/state/task"
 )
 
 // childDir is the environment variable that makes the test binary the child process of
@@ -26,10 +24,10 @@ func TestStore_KillHelperProcess(t *testing.T) {
 	s := onDisk(t, dir)
 	for n := nextRun(t, s) + 1; ; n++ {
 		update(t, s, func(tx *Tx) error {
-			if err := tx.PutTask(Task{Name: "a", Progress: Progress{NextRun: n}}); err != nil {
+			if err := tx.PutTask(Task{Name: "a", NextRun: n}); err != nil {
 				return err
 			}
-			return tx.PutRun(Run{Record: task.Record{Task: "a", Number: n}, Side: Send, State: Planned})
+			return tx.PutRun(Run{Task: "a", Number: n, Side: Send, State: Planned})
 		})
 		fmt.Println("acknowledged", n)
 	}

@@ -12,7 +12,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/state/task"
 )
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 123456789, time.UTC)
@@ -42,22 +41,18 @@ func aTask() Task {
 	return Task{
 		Name: "photos-nas-b", Share: "photos", ShareUUID: uuid(4), Pool: uuid(3), PoolName: "tank", Target: id(2),
 		TargetPool: "vault", Enabled: true, Changed: noon,
-		Settings: task.Settings{EverySeconds: 300, KeepSource: 2, KeepTarget: "last=24,daily=7"},
-		Created:  noon,
-		Progress: Progress{
-			NextRun: 413, FreshAt: noon, LastCommitted: "20261123T120000Z", Base: uuid(5), Failures: 3,
-			NextTry: noon.Add(time.Minute), RunRequested: noon.Add(time.Second), FullRequested: true,
-		},
+		EverySeconds: 300, KeepSource: 2, KeepTarget: "last=24,daily=7",
+		Created: noon,
+		NextRun: 413, FreshAt: noon, LastCommitted: "20261123T120000Z", Base: uuid(5), Failures: 3,
+		NextTry: noon.Add(time.Minute), RunRequested: noon.Add(time.Second), FullRequested: true,
 	}
 }
 
 func aRun(side Side) Run {
 	return Run{
-		Record: task.Record{
-			Task: "photos-nas-b", Number: 412, Share: "photos", Pool: "tank",
-			Snapshot: "20261123T120000Z", Started: noon, Ended: noon.Add(time.Minute), EstimateBytes: 1, StreamBytes: 2,
-			AppliedBytes: 3, DataBytes: 4, MetaOutBytes: 5, MetaInBytes: 6,
-		},
+		Task: "photos-nas-b", Number: 412, Share: "photos", Pool: "tank",
+		Snapshot: "20261123T120000Z", Started: noon, Ended: noon.Add(time.Minute), EstimateBytes: 1, StreamBytes: 2,
+		AppliedBytes: 3, DataBytes: 4, MetaOutBytes: 5, MetaInBytes: 6,
 		Side:         side,
 		Peer:         id(2),
 		Kind:         Incremental,

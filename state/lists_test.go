@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"btrmesh/state/task"
 )
 
 func TestTx_ListsAreSorted(t *testing.T) {
@@ -56,10 +54,10 @@ func TestTx_RejectsInvalidKeys(t *testing.T) {
 		"task with a slash": func(tx *Tx) error { return tx.PutTask(Task{Name: "a/b"}) },
 		"task of 0xff":      func(tx *Tx) error { return tx.PutTask(Task{Name: "\xff"}) },
 		"run of no task":    func(tx *Tx) error { return tx.PutRun(Run{Side: Send, State: Planned}) },
-		"run of no side":    func(tx *Tx) error { return tx.PutRun(Run{Record: task.Record{Task: "a"}, State: Planned}) },
-		"run of no state":   func(tx *Tx) error { return tx.PutRun(Run{Record: task.Record{Task: "a"}, Side: Send}) },
+		"run of no side":    func(tx *Tx) error { return tx.PutRun(Run{Task: "a", State: Planned}) },
+		"run of no state":   func(tx *Tx) error { return tx.PutRun(Run{Task: "a", Side: Send}) },
 		"run of no peer": func(tx *Tx) error {
-			return tx.PutRun(Run{Record: task.Record{Task: "a"}, Side: Receive, State: Sending})
+			return tx.PutRun(Run{Task: "a", Side: Receive, State: Sending})
 		},
 		"replica":           func(tx *Tx) error { return tx.PutReplica(Replica{Share: "a"}) },
 		"replica, no share": func(tx *Tx) error { return tx.PutReplica(Replica{Source: id(1), Pool: uuid(1)}) },

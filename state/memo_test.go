@@ -20,7 +20,7 @@ func TestTasks_RepeatedListIgnoresDiscardedChanges(t *testing.T) {
 	discard := errors.New("discard")
 	err := s.Update(func(tx *Tx) error {
 		wantTaskVersions(t, tx, "a=1")
-		if err := tx.PutTask(Task{Name: "b", Progress: Progress{NextRun: 2}}); err != nil {
+		if err := tx.PutTask(Task{Name: "b", NextRun: 2}); err != nil {
 			return err
 		}
 		wantTaskVersions(t, tx, "a=1 b=2")

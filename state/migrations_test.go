@@ -161,15 +161,15 @@ func TestMigrate_ImportsSharesFromTasks(t *testing.T) {
 	}{
 		"plain": {tasks: []taskV2{{Task: enabled}}},
 		"task added after a swap": {
-			tasks: []taskV2{{}, {Task: Task{Lineage: first}, Former: [8]btrfs.UUID{first}}},
+			tasks: []taskV2{{}, {Lineage: first, Former: [8]btrfs.UUID{first}}},
 			want:  Share{ID: first, Former: []btrfs.UUID{first}},
 		},
 		"unrelated successor": {
-			tasks: []taskV2{{Former: [8]btrfs.UUID{first}}, {Task: Task{ShareUUID: first, Phase: task.Archived}}},
+			tasks: []taskV2{{Former: [8]btrfs.UUID{first}}, {ShareUUID: first, Phase: task.Archived}},
 			want:  Share{Former: []btrfs.UUID{first}},
 		},
 		"one task has seen a rename": {
-			tasks: []taskV2{{}, {Task: Task{Share: "old", ReplicaName: "photos"}, PreviousName: "photos", NewestAtRename: 7, ChangeAtRename: 8}},
+			tasks: []taskV2{{}, {Share: "old", ReplicaName: "photos", PreviousName: "photos", NewestAtRename: 7, ChangeAtRename: 8}},
 			want:  Share{Name: "old", Renamed: Rename{From: "photos", NewestID: 7, LastChange: 8}},
 		},
 		"handover without phases": {
@@ -177,38 +177,38 @@ func TestMigrate_ImportsSharesFromTasks(t *testing.T) {
 			want:  Share{Role: handingOverV2, Handover: handover},
 		},
 		"handed over": {
-			tasks: []taskV2{{Task: enabled}, {Task: Task{Phase: task.HandedOver}, HandedOver: noon, Handover: second}},
+			tasks: []taskV2{{Task: enabled}, {Phase: task.HandedOver, HandedOver: noon, Handover: second}},
 			want:  Share{Role: handedOverV2, Handover: handover},
 		},
 		"interrupted takeback": {
-			tasks: []taskV2{{Task: Task{Enabled: true, Phase: task.Active}, Handover: first}},
+			tasks: []taskV2{{Enabled: true, Phase: task.Active, Handover: first}},
 			want:  Share{Role: takingBackV2, Handover: Handover{Root: first}},
 		},
-		"source after a failover": {tasks: []taskV2{{Task: Task{Phase: task.Retired}}, {Task: enabled}}, want: Share{Role: supersededV2}},
+		"source after a failover": {tasks: []taskV2{{Phase: task.Retired}, {Task: enabled}}, want: Share{Role: supersededV2}},
 		"stand-in": {
 			tasks: []taskV2{
-				{Task: Task{Target: third, Created: noon.Add(time.Second)}, StandIn: true}, {Task: Task{Target: home, Created: noon}, StandIn: true},
+				{Target: third, Created: noon.Add(time.Second), StandIn: true}, {Target: home, Created: noon, StandIn: true},
 			},
 			want: Share{Home: home},
 		},
-		"reversed replica": {tasks: []taskV2{{Task: Task{Target: home}}}, others: []any{promoted}, want: Share{Home: home}},
+		"reversed replica": {tasks: []taskV2{{Target: home}}, others: []any{promoted}, want: Share{Home: home}},
 		"home after a failback": {
-			tasks: []taskV2{{Task: Task{Target: home}, TookOverShare: first, TookOverSnapshot: second}}, others: []any{promoted},
+			tasks: []taskV2{{Target: home, TookOverShare: first, TookOverSnapshot: second}}, others: []any{promoted},
 			want: Share{TookOver: Takeover{From: home, Subvolume: first, Snapshot: second}},
 		},
-		"no place": {tasks: []taskV2{{Task: Task{LocalOnly: true}}}, want: Share{Guard: ShareGuard{Off: true, WhileLocal: true}}},
+		"no place": {tasks: []taskV2{{LocalOnly: true}}, want: Share{Guard: ShareGuard{Off: true, WhileLocal: true}}},
 		"decision of the owner": {
 			tasks: []taskV2{{}}, others: []any{Share{ID: first, Subvolume: second, Name: "photos", Role: copyV2, WorkLeftAt: noon}},
 			want: Share{ID: first, Role: copyV2, WorkLeftAt: noon},
 		},
 		"changed after a downgrade": {
-			tasks:  []taskV2{{Task: Task{Phase: task.Retired}, Former: [8]btrfs.UUID{first}}},
+			tasks:  []taskV2{{Phase: task.Retired, Former: [8]btrfs.UUID{first}}},
 			others: []any{Share{ID: btrfs.UUID{7}, Subvolume: first, Name: "photos", Role: liveV2, Routine: 5}},
 			want:   Share{ID: btrfs.UUID{7}, Former: []btrfs.UUID{first}, Role: supersededV2, Routine: 5},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			values := append([]any{applianceV2{Appliance: Appliance{ID: me}}}, c.others...)
+			values := append([]any{applianceV2{ID: me}}, c.others...)
 			subvolumes := map[btrfs.UUID]bool{}
 			for i, old := range c.tasks {
 				old.Name = string(rune('a' + i))
@@ -245,7 +245,7 @@ func TestMigrate_DoesNotWidenAGrant(t *testing.T) {
 		wantNested    bool
 	}{"never on 1.0.0": {}, "given before": {noon.Add(time.Hour), false}, "given after": {noon.Add(-time.Hour), true}} {
 		s := migrated(t,
-			applianceV2{Appliance: Appliance{ID: certs.ID{9}, ClockSteadySince: c.firstRunOf100}},
+			applianceV2{ID: certs.ID{9}, ClockSteadySince: c.firstRunOf100},
 			Grant{Peer: peer, Pool: pool, Shares: []string{"photos"}, Given: noon},
 			Replica{Source: peer, Pool: pool, Share: "photos/raw"}, Replica{Source: peer, Pool: pool, Share: "music"},
 		)
@@ -274,7 +274,7 @@ func TestMigrate_LeavesTasksOnlyTheirOwnSettings(t *testing.T) {
 		"made by hand":   {wantOwn: task.AllKeys},
 		"removed policy": {policy: "gone", wantOwn: task.AllKeys},
 	} {
-		s := migrated(t, append(c.overrides, policy, taskV2{Task: Task{Name: "a", Policy: c.policy, Settings: own}})...)
+		s := migrated(t, append(c.overrides, policy, taskV2{Name: "a", Policy: c.policy, Settings: own})...)
 		got := mustRead(t, s, (*Tx).Tasks)[0]
 		stored := mustRead(t, s, (*Tx).storedTasks)[0]
 		if got.Settings != own || got.OwnSettings().Keys != c.wantOwn || got.Inherited != c.wantInherited || stored.Settings != own.Only(c.wantOwn) {
@@ -288,7 +288,7 @@ func TestMigrate_ConvertsMoreTasksThanOneTransactionHolds(t *testing.T) {
 	update(t, s, func(tx *Tx) error {
 		errs := []error{tx.PutPolicy(Policy{Name: "all"})}
 		for i := range 2000 {
-			errs = append(errs, tx.PutTask(Task{Name: fmt.Sprint("share-", i), Policy: "all", Settings: task.Settings{KeepTarget: "9"}}))
+			errs = append(errs, tx.PutTask(Task{Name: fmt.Sprint("share-", i), Policy: "all", KeepTarget: "9"}))
 		}
 		return errors.Join(errs...)
 	})

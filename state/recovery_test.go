@@ -11,7 +11,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/state/task"
 )
 
 // openWithMirror opens the store and its mirror in the given state directory.
@@ -45,7 +44,7 @@ func populatedStore(t *testing.T, above string) *Store {
 			tx.PutRecord(Record{Hash: genesis.Hash(), Raw: genesis.Bytes()}),
 			tx.PutGrant(Grant{Peer: id(2), Pool: btrfs.UUID{3}, PoolName: "tank", QuotaBytes: 4}),
 			tx.PutPeer(Peer{ID: id(2), Name: "nas-b", SetByHand: []string{"10.0.0.2:7945"}}),
-			tx.PutTask(Task{Name: "photos", Share: "photos", Settings: task.Settings{EverySeconds: 300}, Enabled: true}),
+			tx.PutTask(Task{Name: "photos", Share: "photos", EverySeconds: 300, Enabled: true}),
 		)
 	})
 	for n := range uint64(inTables + inLog) {
@@ -54,7 +53,7 @@ func populatedStore(t *testing.T, above string) *Store {
 			s, _ = openWithMirror(t, above)
 		}
 		update(t, s, func(tx *Tx) error {
-			return tx.PutRun(Run{Record: task.Record{Task: "photos", Number: n + 1}, Side: Send, State: Done})
+			return tx.PutRun(Run{Task: "photos", Number: n + 1, Side: Send, State: Done})
 		})
 	}
 	return s
@@ -257,7 +256,7 @@ func wantRecovered(t *testing.T, above string, minRuns int) {
 		t.Errorf("%d runs are left of %d, and no damage was found", runs, inTables+inLog)
 	}
 	update(t, s, func(tx *Tx) error {
-		return tx.PutRun(Run{Record: task.Record{Task: "photos", Number: 99}, Side: Send, State: Done})
+		return tx.PutRun(Run{Task: "photos", Number: 99, Side: Send, State: Done})
 	})
 	if done, err := s.Check(); err != nil || done.Entries < runs {
 		t.Errorf("checked %+v, %v", done, err)

@@ -16,7 +16,6 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"btrmesh/certs"
-	"btrmesh/state/task"
 )
 
 func memory(t *testing.T) *Store {
@@ -56,7 +55,7 @@ func TestOpen_CreatesAndReopens(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	s := onDisk(t, dir)
 	update(t, s, func(tx *Tx) error {
-		return tx.PutTask(Task{Name: "photos-nas-b", Settings: task.Settings{EverySeconds: 300}})
+		return tx.PutTask(Task{Name: "photos-nas-b", EverySeconds: 300})
 	})
 	closed(t, s)
 	info, err := os.Stat(dir)

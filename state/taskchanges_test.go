@@ -41,7 +41,7 @@ func TestMirror_IgnoresCommitTime(t *testing.T) {
 	defer s.Close() //nolint:errcheck // in memory
 	for second := range int64(3) {
 		err := s.Update(func(tx *Tx) error {
-			return tx.PutTask(Task{Name: "a", Progress: Progress{CommittedAt: time.Unix(second, 0)}})
+			return tx.PutTask(Task{Name: "a", CommittedAt: time.Unix(second, 0)})
 		})
 		if err != nil {
 			t.Fatal(err)

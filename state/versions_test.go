@@ -13,7 +13,7 @@ func rewriteTasks(t *testing.T, s *Store, versions uint64, names ...string) {
 	t.Helper()
 	for i := range versions {
 		for _, name := range names {
-			update(t, s, func(tx *Tx) error { return tx.PutTask(Task{Name: name, Progress: Progress{NextRun: i + 1}}) })
+			update(t, s, func(tx *Tx) error { return tx.PutTask(Task{Name: name, NextRun: i + 1}) })
 		}
 	}
 }
@@ -43,7 +43,7 @@ func TestList_ReturnsTheVersionsOfItsTransaction(t *testing.T) {
 			changed := fmt.Sprintf("a=%d a-b=%[1]d bb=500 c=600", versions)
 			err := s.View(func(earlier *Tx) error {
 				update(t, s, func(tx *Tx) error {
-					err := errors.Join(tx.DeleteTask("b"), tx.PutTask(Task{Name: "bb", Progress: Progress{NextRun: 500}}), tx.PutTask(Task{Name: "c", Progress: Progress{NextRun: 600}}))
+					err := errors.Join(tx.DeleteTask("b"), tx.PutTask(Task{Name: "bb", NextRun: 500}), tx.PutTask(Task{Name: "c", NextRun: 600}))
 					wantTaskVersions(t, tx, changed)
 					return err
 				})

@@ -10,7 +10,7 @@ GOFLAGS+=" '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'"
 
 # use_restic puts a pinned restic on the PATH. That of Debian 12 lacks commands that the tests use.
 use_restic() {
-  local version=v0.18.1
+  local version=v0.20.0
   local dir=${XDG_CACHE_HOME:-$HOME/.cache}/btrmesh-tools/restic-$version
   if [ ! -x "$dir/restic" ]; then
     echo "Compiling restic $version"

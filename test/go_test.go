@@ -12,7 +12,7 @@ func TestScripts_ExplainHowToGetGo(t *testing.T) {
 	for version, answer := range map[string]string{
 		"go1.15.15": "echo", // it does not know GOVERSION
 		"go1.19.8":  "echo go1.19.8",
-		"go1.24.4":  "echo 'go: download go1.26.0: no network' >&2; exit 1",
+		"go1.24.4":  "echo 'go: download go1.27.0: no network' >&2; exit 1",
 	} {
 		dir := t.TempDir()
 		fake := "#!/bin/sh\ncase $1 in version) echo go version " + version + " linux/amd64 ;; env) " + answer + " ;; *) exit 2 ;; esac\n"

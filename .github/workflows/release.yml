@@ -13,7 +13,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
       - uses: actions/setup-go@v6
-        with: {go-version: "1.26", check-latest: true, cache: false}
+        with: {go-version: "1.27", check-latest: true, cache: false}
       - name: Compare the tag with the release number
         run: grep -Fx "var version = \"${GITHUB_REF_NAME#v}\"" cmd/btrmesh/version.go
       - run: package/build

@@ -19,7 +19,7 @@ func (discard) Entry(Entry) error { return nil }
 func (discard) Data(Chunk) error  { return nil }
 
 func entry(format uint32, path string, changes ...func(*Entry)) Entry {
-	e := Entry{Path: path, Metadata: Metadata{Mode: format | 0o700}}
+	e := Entry{Path: path, Mode: format | 0o700}
 	for _, change := range changes {
 		change(&e)
 	}

@@ -66,8 +66,8 @@ func (n node) describe(path string) (Entry, error) {
 		return Entry{}, &fs.PathError{Op: "stat", Path: path, Err: err}
 	}
 	e := Entry{
-		Metadata: Metadata{Mode: st.Mode, UID: st.Uid, GID: st.Gid, Modified: Time(st.Mtim), Device: uint32(st.Rdev)},
-		Path:     path, Accessed: Time(st.Atim), Stamp: Stamp{st.Ino, Time(st.Ctim)}, Linked: st.Nlink > 1 && !isDir(st),
+		Mode: st.Mode, UID: st.Uid, GID: st.Gid, Modified: Time(st.Mtim), Device: uint32(st.Rdev),
+		Path: path, Accessed: Time(st.Atim), Stamp: Stamp{st.Ino, Time(st.Ctim)}, Linked: st.Nlink > 1 && !isDir(st),
 	}
 	switch {
 	case e.IsRegular():

@@ -40,7 +40,7 @@ func newConvertCase(t *testing.T, name, script string) *convertCase {
 	t.Helper()
 	p := pooltest.NewPool(t, "")
 	pooltest.NewShare(t, p, "share")
-	c := &convertCase{revertCase: revertCase{T: t, pool: p, dir: filepath.Join(p.Path(), name)}, name: name}
+	c := &convertCase{T: t, pool: p, dir: filepath.Join(p.Path(), name), name: name}
 	pooltest.Must(t, os.MkdirAll(c.dir, 0o755))
 	c.sh(script)
 	return c

@@ -66,7 +66,7 @@ func (p *revertPlanner) placeParents(names []string, live, to []fstree.FullInode
 		case !live[i].Exists():
 			above := &dirPair{live: live[i-1], to: to[i-1]}
 			p.placements = append(p.placements, placement{
-				EntryName: fstree.EntryName{Dir: above.to.Number, Name: names[i-1]}, number: dir.Number, depth: i - 1,
+				Dir: above.to.Number, Name: names[i-1], number: dir.Number, depth: i - 1,
 			})
 			p.repairs[dir.Number] = p.flagsOfNew(above, fstree.FullInode{}, dir)
 			p.unlock(above.live)

@@ -123,7 +123,7 @@ func (p *revertPlanner) compareEntry(ctx context.Context, dirs *dirPair, name st
 		return nil
 	}
 	step := placement{
-		EntryName: fstree.EntryName{Dir: dirs.to.Number, Name: name}, number: to.Number, depth: dirs.depth, occupant: live.Number,
+		Dir: dirs.to.Number, Name: name, number: to.Number, depth: dirs.depth, occupant: live.Number,
 	}
 	return p.place(ctx, step, partner, to, p.flagsOfNew(dirs, live, to))
 }

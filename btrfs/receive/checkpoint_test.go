@@ -13,7 +13,7 @@ func someCheckpoint() Checkpoint {
 		At: sendstream.Position{
 			Meta: 3, DataEnd: 4096, File: 7, Bytes: 9000, Fingerprint: sendstream.Fingerprint{1, 2},
 		},
-		Identity: Identity{CTransID: 77, Parent: btrfs.UUID{5}},
+		CTransID: 77, Parent: btrfs.UUID{5},
 	}
 }
 

@@ -44,10 +44,9 @@ func benchmarkPace(b *testing.B, source *btrfs.Pool, snap btrfs.Snapshot, betwee
 		target := receive.NewTarget(btrfstest.NewPool(b, btrfstest.PoolOptions{Size: 4 << 30}), discard())
 		target.SetPace(between, 0)
 		b.StartTimer()
-		_, err := target.Receive(b.Context(), receive.Spec{Subject: receive.Subject{
+		_, err := target.Receive(b.Context(), receive.Spec{
 			Source: sourceID, SourceName: sourceName, Share: shareName, Run: 1,
-			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time,
-		}}, bytes.NewReader(stream.Bytes()))
+			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time}, bytes.NewReader(stream.Bytes()))
 		must(b, err)
 	}
 }

@@ -237,7 +237,7 @@ func (l *listing) inspect(dir *os.File, name string, known *stamped, stampOf fun
 	if isRemnant(dir, name) {
 		return nil
 	}
-	s := &stamped{Received: Received{Dir: name}, sidecar: sidecar}
+	s := &stamped{Dir: name, sidecar: sidecar}
 	if err := s.read(dir); err != nil {
 		s.Problem = err.Error()
 		transient := errors.As(err, new(unix.Errno)) && !isAbsent(err)

@@ -12,13 +12,9 @@ import (
 // at returns an intact snapshot received at the given Unix time.
 func at(second int64, source, share string) Received {
 	return Received{
-		Sidecar: Sidecar{
-			Subject: Subject{
-				Source: source, Share: share, Snapshot: btrfs.UUID{byte(second)},
-			},
-			Received: time.Unix(second, 0),
-		},
-		Dir: time.Unix(second, 0).UTC().String(),
+		Source: source, Share: share, Snapshot: btrfs.UUID{byte(second)},
+		Received: time.Unix(second, 0),
+		Dir:      time.Unix(second, 0).UTC().String(),
 	}
 }
 

@@ -97,11 +97,10 @@ func (s *site) send(t *testing.T, f format, snap, parent btrfs.Snapshot) []byte 
 // spec returns the Spec that a sender would offer for snap.
 func (s *site) spec(snap, parent btrfs.Snapshot) receive.Spec {
 	s.run++
-	return receive.Spec{Subject: receive.Subject{
+	return receive.Spec{
 		Source: s.id, SourceName: sourceName, Share: shareName, ShareUUID: s.share.UUID,
 		Task: "task", Run: s.run,
-		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent.Origin,
-	}}
+		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent.Origin}
 }
 
 func (s *site) receive(t *testing.T, f format, snap, parent btrfs.Snapshot) receive.Received {

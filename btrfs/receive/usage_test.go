@@ -4,7 +4,7 @@ import "testing"
 
 func TestReplica_Usage(t *testing.T) {
 	snap := func(stream, size, total int64) Received {
-		return Received{Sidecar: Sidecar{StreamBytes: stream, SizeBytes: size, TotalBytes: total}}
+		return Received{StreamBytes: stream, SizeBytes: size, TotalBytes: total}
 	}
 	for name, c := range map[string]struct {
 		kept []Received

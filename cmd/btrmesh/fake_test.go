@@ -66,7 +66,7 @@ func newFake(ctx context.Context, socket string, access control.Access) (*fake, 
 func (f *fake) register(s *control.Server) {
 	control.Handle(s, control.RouteStatus, f.status)
 	control.Handle(s, control.RouteVersion, func(context.Context, control.None) (control.Version, error) {
-		return control.Version{Version: "0.1.0", Go: "go1.26", Protocol: 1}, nil
+		return control.Version{Version: "0.1.0", Go: "go1.27", Protocol: 1}, nil
 	})
 	control.Handle(s, control.RouteVersions, f.versions)
 	control.Handle(s, control.RouteService, f.service)
@@ -224,9 +224,8 @@ func (f *fake) adopt(_ context.Context, r control.AdoptPool) (control.PoolAdopti
 	if err := errorRow(r.Pool); err != nil {
 		return control.PoolAdoption{}, err
 	}
-	done := control.PoolAdoption{Pool: control.Pool{
-		Appliance: "nas-a", Self: true, Name: r.Pool, Path: "/mnt2/" + r.Pool, UUID: "0b6d9c4e-8a53-4f0e-9d57-3a1c2e7f5b18",
-	}}
+	done := control.PoolAdoption{
+		Appliance: "nas-a", Self: true, Name: r.Pool, Path: "/mnt2/" + r.Pool, UUID: "0b6d9c4e-8a53-4f0e-9d57-3a1c2e7f5b18"}
 	if done.Unchanged = r.Pool == "usb"; r.DryRun && !done.Unchanged {
 		done.Plan = &control.Plan{Would: "use the disk at /mnt2/tank as pool tank", Facts: []control.Fact{
 			{Name: "disk", Text: "0b6d9c4e-8a53-4f0e-9d57-3a1c2e7f5b18, in which btrmesh has kept nothing"},

@@ -30,16 +30,14 @@ func samplePools() []control.Pool {
 func meshStatus(ctx context.Context, st control.Status) control.Status {
 	st.Pools = samplePools()
 	st.MeshTasks = []control.MeshTask{
-		{Appliance: "nas-b", Task: control.Task{
+		{Appliance: "nas-b",
 			Name: "docs-nas-a", Share: "docs", Pool: "tank", Target: "nas-a", TargetPool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 300}, Enabled: true, LagSeconds: new(251.0),
-			State: control.StateOK,
-		}},
-		{Appliance: "nas-c", AsOf: before(192 * time.Second), Task: control.Task{
+			EverySeconds: 300, Enabled: true, LagSeconds: new(251.0),
+			State: control.StateOK},
+		{Appliance: "nas-c", AsOf: before(192 * time.Second),
 			Name: "mail-nas-b", Share: "mail", Pool: "vault", Target: "nas-b", TargetPool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(4000.0),
-			State: control.StateLate, Reason: "nas-b is full",
-		}},
+			EverySeconds: 3600, Enabled: true, LagSeconds: new(4000.0),
+			State: control.StateLate, Reason: "nas-b is full"},
 	}
 	problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-d", Reason: "offline"})
 	problem.NoteSilence(ctx, problem.Silence{
@@ -125,15 +123,13 @@ func (f *fake) allHistory(ctx context.Context, r control.HistoryRequest) ([]cont
 	list := []control.Run{
 		vmProgress(),
 		{
-			Record: control.Record{
-				Number: 31, Task: "docs-nas-a", Share: "docs", Pool: "tank",
-				Snapshot: "20261123T093000Z", Started: at(9), Ended: at(9).Add(12 * time.Second), StreamBytes: 3 * mib,
-				DataBytes: mib, MetaInBytes: 2048,
-			}, Appliance: "nas-a", Self: true, Side: control.ReceiveSide, Peer: "nas-b",
+			Number: 31, Task: "docs-nas-a", Share: "docs", Pool: "tank",
+			Snapshot: "20261123T093000Z", Started: at(9), Ended: at(9).Add(12 * time.Second), StreamBytes: 3 * mib,
+			DataBytes: mib, MetaInBytes: 2048, Appliance: "nas-a", Self: true, Side: control.ReceiveSide, Peer: "nas-b",
 			TookSeconds: new(12.0), Kind: "incremental", BytesPerSecond: new(float64(mib) / 4), Result: control.ResultOK,
 		},
 		{
-			Record:    control.Record{Number: 7, Task: "photos-nas-c", Share: "photos", Pool: "vault", Started: at(8)},
+			Number: 7, Task: "photos-nas-c", Share: "photos", Pool: "vault", Started: at(8),
 			Appliance: "nas-a", Self: true, Side: control.SendSide, Peer: "nas-c", TookSeconds: new(5.0),
 			Result: control.ResultFailed, Reason: "nas-c unreachable", MadeUpBy: 8,
 		},
@@ -141,10 +137,8 @@ func (f *fake) allHistory(ctx context.Context, r control.HistoryRequest) ([]cont
 	if r.All {
 		problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-c", Reason: "offline"})
 		list = append(list, control.Run{
-			Record: control.Record{
-				Number: 31, Task: "docs-nas-a", Share: "docs",
-				Pool: "tank", Started: at(9), StreamBytes: 3 * mib, DataBytes: mib, MetaOutBytes: 2048,
-			}, Appliance: "nas-b",
+			Number: 31, Task: "docs-nas-a", Share: "docs",
+			Pool: "tank", Started: at(9), StreamBytes: 3 * mib, DataBytes: mib, MetaOutBytes: 2048, Appliance: "nas-b",
 			Side: control.SendSide, Peer: "nas-a", TookSeconds: new(12.0), Kind: "incremental", Result: control.ResultOK,
 		})
 	}

@@ -102,11 +102,9 @@ func (f *fake) received(_ context.Context, r control.HistoryRequest) ([]control.
 		return nil, err
 	}
 	return []control.Run{{
-		Record: control.Record{
-			Number: 411, Task: "vm-nas-b", Share: "vm", Snapshot: "20261123T090000Z",
-			Started: time.Date(2026, 11, 23, 9, 0, 0, 0, time.UTC), Ended: time.Date(2026, 11, 23, 9, 7, 12, 0, time.UTC),
-			StreamBytes: *size(41, gib), DataBytes: *size(26.9, gib), MetaInBytes: 19 << 10,
-		},
+		Number: 411, Task: "vm-nas-b", Share: "vm", Snapshot: "20261123T090000Z",
+		Started: time.Date(2026, 11, 23, 9, 0, 0, 0, time.UTC), Ended: time.Date(2026, 11, 23, 9, 7, 12, 0, time.UTC),
+		StreamBytes: *size(41, gib), DataBytes: *size(26.9, gib), MetaInBytes: 19 << 10,
 		Side:           control.ReceiveSide,
 		Peer:           "nas-a",
 		TookSeconds:    new(432.0),

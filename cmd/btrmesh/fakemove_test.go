@@ -19,8 +19,8 @@ func registerMoves(s *control.Server) {
 func handleMove[Req any](s *control.Server, route control.Route[Req, control.ShareOperation], kind string) {
 	control.HandleStream(s, route, func(_ context.Context, _ Req, send func(control.ShareOperation) error) error {
 		return send(control.ShareOperation{
-			Operation: control.Operation{Kind: kind, EndedAt: sampleTime},
-			Peer:      "nas-b",
+			Kind: kind, EndedAt: sampleTime,
+			Peer: "nas-b",
 			Shares: []control.ShareChange{{
 				Share: "photos", Pool: "tank", Snapshot: "20261123T100000Z", TakenAt: sampleTime, Warnings: hint.Texts("a client has it open"),
 			}},

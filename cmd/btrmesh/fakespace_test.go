@@ -61,7 +61,7 @@ func registerMeasurements(s *control.Server) {
 		part := control.FileSum{Bytes: gib, Files: 1}
 		return cmp.Or(send(control.FolderSizes{Total: part}), send(control.FolderSizes{
 			Folder: ".", Total: control.FileSum{Bytes: 4 * gib, Files: 8}, MeasuredAt: time.Now(), Direct: part,
-			Largest: []control.FolderSize{{FileSum: control.FileSum{Bytes: 3 * gib, Files: 7}, Path: "old scans", HasSubfolders: true}},
+			Largest: []control.FolderSize{{Bytes: 3 * gib, Files: 7, Path: "old scans", HasSubfolders: true}},
 		}))
 	})
 	control.Handle(s, control.RouteSpaceVault, func(_ context.Context, req control.MeasureVault) (control.VaultSpace, error) {

@@ -15,13 +15,11 @@ import (
 // vmProgress returns the active run of the samples.
 func vmProgress() control.Run {
 	return control.Run{
-		Record: control.Record{
-			Task: "vm-nas-b", Number: 412, Share: "vm", Pool: "tank", Snapshot: "20261123T100000Z",
-			Started:       time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC),
-			EstimateBytes: *size(64, gib), StreamBytes: *size(39.28, gib), AppliedBytes: *size(39.28, gib),
-			DataBytes:    *size(25.56, gib),
-			MetaOutBytes: *size(18.4, 1024), MetaInBytes: *size(6.2, 1024), Lanes: 2, LaneKind: "quic",
-		},
+		Task: "vm-nas-b", Number: 412, Share: "vm", Pool: "tank", Snapshot: "20261123T100000Z",
+		Started:       time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC),
+		EstimateBytes: *size(64, gib), StreamBytes: *size(39.28, gib), AppliedBytes: *size(39.28, gib),
+		DataBytes:    *size(25.56, gib),
+		MetaOutBytes: *size(18.4, 1024), MetaInBytes: *size(6.2, 1024), Lanes: 2, LaneKind: "quic",
 		Appliance: "nas-a", Self: true, Side: control.SendSide, Peer: "nas-b", Kind: "incremental",
 		BytesPerSecond: new(float64(105 * mib)), Result: control.ResultRunning,
 	}
@@ -29,7 +27,7 @@ func vmProgress() control.Run {
 
 // lastRun returns a finished run of the given age.
 func lastRun(number uint64, result control.Result, ago time.Duration) *control.Run {
-	return &control.Run{Record: control.Record{Number: number, Ended: before(ago)}, Result: result}
+	return &control.Run{Number: number, Ended: before(ago), Result: result}
 }
 
 func sampleTasks() []control.Task {
@@ -38,25 +36,25 @@ func sampleTasks() []control.Task {
 	return []control.Task{
 		{
 			Name: "photos-nas-b", Share: "photos", Pool: "tank", Target: "nas-b", TargetPool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 300}, Enabled: true, LagSeconds: new(124.0),
+			EverySeconds: 300, Enabled: true, LagSeconds: new(124.0),
 			State: control.StateOK, NextAt: sampleTime.Add(176 * time.Second), Health: control.CopyHealth{State: copystate.Current},
 			Last: lastRun(88, control.ResultOK, 124*time.Second),
 		},
 		{
 			Name: "vm-nas-b", Share: "vm", Pool: "tank", Target: "nas-b", TargetPool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(3960.0),
+			EverySeconds: 3600, Enabled: true, LagSeconds: new(3960.0),
 			State: control.StateSending, Progress: &vm, Last: lastRun(411, control.ResultOK, 59*time.Minute),
 			Health: control.CopyHealth{State: copystate.Copying, Reason: copystate.ReasonCatchingUp},
 		},
 		{
 			Name: "photos-nas-c", Share: "photos", Pool: "tank", Target: "nas-c", TargetPool: "vault",
-			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(13200.0),
+			EverySeconds: 3600, Enabled: true, LagSeconds: new(13200.0),
 			State: control.StateLate, Reason: "nas-c is offline", NextAt: sampleTime.Add(250 * time.Second),
 			Last: failed, Health: control.CopyHealth{State: copystate.Late, Reason: copystate.ReasonHolderOffline, Text: "nas-c is offline"},
 		},
 		{
 			Name: "old-nas-b", Share: "old", Pool: "tank", Target: "nas-b", TargetPool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 86400}, LagSeconds: new(12 * 86400.0),
+			EverySeconds: 86400, LagSeconds: new(12 * 86400.0),
 			State:     control.StateDisabled,
 			ChangedAt: time.Date(2026, 11, 11, 10, 0, 0, 0, time.UTC), Last: lastRun(3, control.ResultOK, 12*24*time.Hour),
 		},
@@ -235,8 +233,8 @@ func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, er
 func (f *fake) follow(ctx context.Context, r control.FollowRun, send func(control.Run) error) error {
 	start := time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC)
 	p := control.Run{
-		Record: control.Record{Task: r.Task, Number: r.Run, Share: "photos", EstimateBytes: *size(64, gib)},
-		Side:   control.SendSide, Peer: "nas-b", Kind: "full", BytesPerSecond: new(float64(103 * mib)),
+		Task: r.Task, Number: r.Run, Share: "photos", EstimateBytes: *size(64, gib),
+		Side: control.SendSide, Peer: "nas-b", Kind: "full", BytesPerSecond: new(float64(103 * mib)),
 		Result: control.ResultRunning,
 	}
 	for _, done := range []float64{0, 3, 6, 43.008} {
@@ -255,10 +253,8 @@ func (f *fake) follow(ctx context.Context, r control.FollowRun, send func(contro
 
 func sampleResult(r control.FollowRun) control.Run {
 	run := control.Run{
-		Record: control.Record{
-			Number: r.Run, Task: r.Task, StreamBytes: *size(64.1, gib),
-			DataBytes: *size(41.7, gib), MetaOutBytes: *size(21.3, 1024),
-		},
+		Number: r.Run, Task: r.Task, StreamBytes: *size(64.1, gib),
+		DataBytes: *size(41.7, gib), MetaOutBytes: *size(21.3, 1024),
 		Kind:           "full",
 		TookSeconds:    new(638.0),
 		BytesPerSecond: new(float64(103 * mib)),
@@ -267,7 +263,7 @@ func sampleResult(r control.FollowRun) control.Run {
 	switch r.Run {
 	case runUnchanged:
 		return control.Run{
-			Record:      control.Record{Number: r.Run, Task: r.Task, MetaOutBytes: 921},
+			Number: r.Run, Task: r.Task, MetaOutBytes: 921,
 			TookSeconds: new(0.008), Result: control.ResultUnchanged,
 		}
 	case runFailed:
@@ -293,23 +289,19 @@ func (f *fake) history(_ context.Context, r control.HistoryRequest) ([]control.R
 	if t.Name == "paced-photos" {
 		return []control.Run{
 			{
-				Record: control.Record{Number: 12, Task: t.Name, Started: at(10)}, Result: control.ResultRunning,
+				Number: 12, Task: t.Name, Started: at(10), Result: control.ResultRunning,
 				Reason: "nas-b: pool tank receives 4 runs already, a, b, c, d (4 at a time)",
 			},
 			{
-				Record: control.Record{
-					Number: 11, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(9),
-					StreamBytes: *size(24.8, gib), DataBytes: *size(16.1, gib), MetaOutBytes: 19 << 10,
-					ResumedBytes: *size(39.2, gib), Lanes: 2, LaneKind: "tcp",
-				}, TookSeconds: new(432.0), Kind: "full",
+				Number: 11, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(9),
+				StreamBytes: *size(24.8, gib), DataBytes: *size(16.1, gib), MetaOutBytes: 19 << 10,
+				ResumedBytes: *size(39.2, gib), Lanes: 2, LaneKind: "tcp", TookSeconds: new(432.0), Kind: "full",
 				BytesPerSecond: new(float64(59 * mib)), Result: control.ResultOK,
 			},
 			{
-				Record: control.Record{
-					Number: 10, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7),
-					StreamBytes: *size(39.2, gib), DataBytes: *size(25.4, gib), MetaOutBytes: 19 << 10, Lanes: 4,
-					LaneKind: "quic",
-				}, TookSeconds: new(3600.0), Kind: "full", Result: control.ResultPaused,
+				Number: 10, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7),
+				StreamBytes: *size(39.2, gib), DataBytes: *size(25.4, gib), MetaOutBytes: 19 << 10, Lanes: 4,
+				LaneKind: "quic", TookSeconds: new(3600.0), Kind: "full", Result: control.ResultPaused,
 				Reason: "until 22:00, when its window opens", MadeUpBy: 11,
 			},
 		}, nil
@@ -317,18 +309,16 @@ func (f *fake) history(_ context.Context, r control.HistoryRequest) ([]control.R
 	runs := []control.Run{
 		vm,
 		{
-			Record: control.Record{
-				Number: 411, Task: t.Name, Snapshot: "20261123T090000Z", Started: at(9),
-				StreamBytes: *size(41, gib), DataBytes: *size(26.9, gib), MetaOutBytes: 19 << 10,
-			}, TookSeconds: new(432.0),
+			Number: 411, Task: t.Name, Snapshot: "20261123T090000Z", Started: at(9),
+			StreamBytes: *size(41, gib), DataBytes: *size(26.9, gib), MetaOutBytes: 19 << 10, TookSeconds: new(432.0),
 			Kind: "incremental", BytesPerSecond: new(float64(97 * mib)), Result: control.ResultOK,
 		},
 		{
-			Record: control.Record{Number: 410, Task: t.Name, Started: at(8), MetaOutBytes: 921}, TookSeconds: new(0.008),
+			Number: 410, Task: t.Name, Started: at(8), MetaOutBytes: 921, TookSeconds: new(0.008),
 			Result: control.ResultUnchanged,
 		},
 		{
-			Record:      control.Record{Number: 409, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7)},
+			Number: 409, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7),
 			TookSeconds: new(12.0), Kind: "incremental", Result: control.ResultFailed, Reason: "nas-b unreachable",
 			MadeUpBy: 410,
 		},

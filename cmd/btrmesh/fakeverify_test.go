@@ -11,7 +11,7 @@ import (
 
 // verify passes photos and docs@nas-a, and finds damage in the others.
 func (f *fake) verify(_ context.Context, r control.Verify, send func(control.Verified) error) error {
-	o := control.Verified{Operation: control.Operation{Kind: "verify", Subject: r.Share, StartedAt: before(581 * time.Second)}}
+	o := control.Verified{Kind: "verify", Subject: r.Share, StartedAt: before(581 * time.Second)}
 	result := &control.Verification{Snapshots: 2}
 	switch {
 	case r.Cancel && r.Share == "vm@nas-a":

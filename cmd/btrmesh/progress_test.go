@@ -14,7 +14,7 @@ func TestProgress_ThrottlesWithoutTerminal(t *testing.T) {
 	var c progressBar
 	start := time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC)
 	for second := range int64(100) {
-		p := control.Run{Record: control.Record{EstimateBytes: 1000}}
+		p := control.Run{EstimateBytes: 1000}
 		if second >= 40 {
 			p.AppliedBytes = second - 40 + 95 // the first tenth at 45 s
 		}
@@ -30,26 +30,25 @@ func TestProgress_ThrottlesWithoutTerminal(t *testing.T) {
 
 func TestProgress_FormatsKnownFields(t *testing.T) {
 	s := &session{err: screen{width: 100}}
-	full := control.Run{Record: control.Record{
+	full := control.Run{
 		Task: "photos-nas-b", Share: "photos", AppliedBytes: 46179488366,
-		EstimateBytes: 68719476736,
-	}, Peer: "nas-b", BytesPerSecond: new(float64(103 << 20))}
+		EstimateBytes: 68719476736, Peer: "nas-b", BytesPerSecond: new(float64(103 << 20))}
 	for name, c := range map[string]struct {
 		p    control.Run
 		want string
 	}{
 		"all":         {full, "photos → nas-b  [████████████████░░░░░░░░]  67.2%  43.0 GiB / ~64.0 GiB  103 MiB/s  ETA 3m28s"},
-		"no estimate": {control.Run{Record: control.Record{Task: "vm", AppliedBytes: 1024}}, "vm  1.0 KiB  -  ETA -"},
+		"no estimate": {control.Run{Task: "vm", AppliedBytes: 1024}, "vm  1.0 KiB  -  ETA -"},
 		"waiting": {
-			control.Run{Record: control.Record{Task: "vm"}, Reason: "nas-b is offline"},
+			control.Run{Task: "vm", Reason: "nas-b is offline"},
 			"vm  waiting: nas-b is offline",
 		},
 		"over estimate": {
-			control.Run{Record: control.Record{Task: "vm", AppliedBytes: 20, EstimateBytes: 10}},
+			control.Run{Task: "vm", AppliedBytes: 20, EstimateBytes: 10},
 			"vm  [████████████████████████]  100.0%  10 B / ~10 B  -  ETA -",
 		},
 		"slower than 2 d": {control.Run{
-			Record:         control.Record{Task: "vm", EstimateBytes: 1 << 40},
+			Task: "vm", EstimateBytes: 1 << 40,
 			BytesPerSecond: new(1.0),
 		}, "vm  [░░░░░░░░░░░░░░░░░░░░░░░░]  0.0%  0 B / ~1.0 TiB  1 B/s  ETA >2d"},
 	} {

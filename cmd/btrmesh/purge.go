@@ -47,7 +47,7 @@ func runPurge(s *session) error {
 
 // confirmPurge shows the plan and asks for the name of the appliance.
 func (s *session) confirmPurge() error {
-	a, err := call(s, control.RoutePurge, control.Purge{Dry: control.Dry{DryRun: true}})
+	a, err := call(s, control.RoutePurge, control.Purge{DryRun: true})
 	if err != nil {
 		return err
 	}

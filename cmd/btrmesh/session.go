@@ -67,7 +67,7 @@ func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 		ctx: ctx, line: c, arguments: c.Args().Slice(), client: control.NewClient(flagSocket.value(c), timeout),
 		in: c.App.Reader, out: newScreen(c.App.Writer, plain), err: newScreen(c.App.ErrWriter, plain),
 		json: flagJSON.value(c), dry: control.Dry{DryRun: flagDryRun.value(c)},
-		Style: say.Style{Units: flagUnits.value(c), Zone: time.Local},
+		Units: flagUnits.value(c), Zone: time.Local,
 	}
 	if flagUTC.value(c) {
 		s.Zone = time.UTC

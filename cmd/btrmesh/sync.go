@@ -66,7 +66,7 @@ func showSync(bar *progressBar, p control.Sync, now time.Time) error {
 // measured yet.
 func syncAsRun(p control.Sync) control.Run {
 	title := fmt.Sprintf("%d of %d done", p.EndedTasks, p.Tasks)
-	r := control.Run{Record: control.Record{Task: title, AppliedBytes: p.DoneBytes}, Reason: phrase.Of(p.Waiting)}
+	r := control.Run{Task: title, AppliedBytes: p.DoneBytes, Reason: phrase.Of(p.Waiting)}
 	if p.BytesPerSecond > 0 {
 		r.BytesPerSecond = &p.BytesPerSecond
 	}

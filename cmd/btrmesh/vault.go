@@ -144,7 +144,7 @@ func locationOf(given string) (string, error) {
 }
 
 func runVaultAdd(s *session) (err error) {
-	req := control.AddVault{Name: s.arg(0), At: s.text(flagAt), TakeOver: s.has(flagTakeOver), Dry: control.Dry{DryRun: true}}
+	req := control.AddVault{Name: s.arg(0), At: s.text(flagAt), TakeOver: s.has(flagTakeOver), DryRun: true}
 	if s.given(flagReadData) {
 		req.ReadData = new(s.has(flagReadData))
 	}

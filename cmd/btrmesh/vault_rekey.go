@@ -42,7 +42,7 @@ func (s *session) keyForRekeying() (string, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return key, err
 	}
-	if _, err := call(s, control.RouteVaultRekey, control.RekeyVault{Vault: s.arg(0), Dry: control.Dry{DryRun: true}}); err != nil {
+	if _, err := call(s, control.RouteVaultRekey, control.RekeyVault{Vault: s.arg(0), DryRun: true}); err != nil {
 		return "", err
 	}
 	return s.newKeyInFile()

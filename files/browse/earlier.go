@@ -255,7 +255,7 @@ func (w *earlierWalk) findMoves(ctx context.Context) error {
 		return nil
 	}
 	h := w.last.history
-	q := deletedQuery{Range: filetree.Range{Dir: h.path, Recursive: true}, limit: maxMovedPaths, findsMoves: true}
+	q := deletedQuery{Dir: h.path, Recursive: true, limit: maxMovedPaths, findsMoves: true}
 	missing, err := h.deleted(ctx, w.snapshots, q)
 	if err != nil {
 		return err

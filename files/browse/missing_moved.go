@@ -16,7 +16,7 @@ func (f *refilling) noteMoves(ctx context.Context, h *history, at string, snapsh
 	if !f.wantsMoves() || !f.writesIntoLive(h, at) || f.passesOver(h, snapshots[0]) {
 		return nil
 	}
-	q := deletedQuery{Range: filetree.Range{Dir: h.path, Recursive: true}, limit: maxMovedPaths, findsMoves: true}
+	q := deletedQuery{Dir: h.path, Recursive: true, limit: maxMovedPaths, findsMoves: true}
 	missing, err := h.deleted(ctx, snapshots, q)
 	if err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/seq"
@@ -43,7 +42,7 @@ func (h *history) missingSince(ctx context.Context, since time.Time) (entries []
 	if len(snapshots) == 0 {
 		return nil, false, nil
 	}
-	q := deletedQuery{Range: filetree.Range{Dir: ".", Recursive: true}, limit: maxMovedPaths, findsMoves: true}
+	q := deletedQuery{Dir: ".", Recursive: true, limit: maxMovedPaths, findsMoves: true}
 	found, err := h.deleted(ctx, snapshots, q)
 	if err != nil {
 		return nil, false, err

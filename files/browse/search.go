@@ -124,8 +124,8 @@ func (h *history) present() *snapshot {
 		return h.snapshots[0]
 	}
 	at := &holder{
-		Location: Location{Appliance: "live share", Pool: h.share.Dir, Store: h.liveStore()},
-		rank:     len(h.holders), copies: map[btrfs.UUID]model.Snapshot{{}: {}}, shift: shift{".", "."},
+		Appliance: "live share", Pool: h.share.Dir, Store: h.liveStore(),
+		rank: len(h.holders), copies: map[btrfs.UUID]model.Snapshot{{}: {}}, shift: shift{".", "."},
 	}
 	live := &snapshot{taken: h.browser.Now, age: -1, holders: []*holder{at}}
 	h.holders, h.snapshots = append(h.holders, at), append([]*snapshot{live}, h.snapshots...)

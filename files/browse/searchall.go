@@ -97,7 +97,7 @@ func (h *history) fatesIn(ctx context.Context, only filetree.Scope) (fates, erro
 	if len(only) == 0 {
 		return nil, nil
 	}
-	q := deletedQuery{Range: filetree.Range{Dir: ".", Recursive: true}, only: only, limit: maxMovedPaths, findsMoves: true}
+	q := deletedQuery{Dir: ".", Recursive: true, only: only, limit: maxMovedPaths, findsMoves: true}
 	return h.deleted(ctx, h.snapshots, q)
 }
 

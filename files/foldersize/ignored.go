@@ -58,7 +58,7 @@ func (m *Match) addFolder(folder string) {
 
 // CountIgnored walks one subvolume, without those nested in it. With an error, it returns the sums so far.
 func CountIgnored(ctx context.Context, subvolume *os.File, filter ignore.Filter) (Ignored, error) {
-	c := ignoredCounter{Ignored: Ignored{ByPattern: map[int]Match{}}, filter: filter}
+	c := ignoredCounter{ByPattern: map[int]Match{}, filter: filter}
 	err := c.walk(ctx, subvolume, ".", filter.Top())
 	return c.Ignored, err
 }

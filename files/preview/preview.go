@@ -16,7 +16,7 @@ import (
 	"runtime"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/semaphore"
 )
 
@@ -64,12 +64,12 @@ type Picture struct {
 type Renderer struct {
 	files  *semaphore.Weighted
 	memory *semaphore.Weighted
-	recent *lru.Cache // thumbnails by the Info of their files
+	recent *lru.Cache[Info, Picture] // thumbnails by the Info of their files
 }
 
 // NewRenderer returns an idle Renderer.
 func NewRenderer() *Renderer {
-	recent, _ := lru.New(maxRecent) // fails only for a size below 1
+	recent, _ := lru.New[Info, Picture](maxRecent) // fails only for a size below 1
 	return &Renderer{files: semaphore.NewWeighted(maxOpenFiles), memory: semaphore.NewWeighted(maxMemoryBytes), recent: recent}
 }
 
@@ -87,8 +87,7 @@ func (r *Renderer) Picture(ctx context.Context, source Source, size Size) (Pictu
 	}
 	defer f.close()
 	isRemembered := size == Thumbnail && f.Version != ""
-	known, _ := r.recent.Get(f.Info)
-	if picture, isKnown := known.(Picture); isKnown && isRemembered {
+	if picture, isKnown := r.recent.Get(f.Info); isKnown && isRemembered {
 		return picture, nil
 	}
 	small, err := r.reduce(ctx, f, size)

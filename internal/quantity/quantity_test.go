@@ -65,7 +65,7 @@ func TestDuration_AtMostTwoUnits(t *testing.T) {
 }
 
 func TestRun_ClampsProgress(t *testing.T) {
-	p := control.Run{Record: control.Record{AppliedBytes: 150, EstimateBytes: 100}, BytesPerSecond: new(10.0)}
+	p := control.Run{AppliedBytes: 150, EstimateBytes: 100, BytesPerSecond: new(10.0)}
 	if f, ok := p.Fraction(); !ok || f != 1 {
 		t.Errorf("fraction is %v %v", f, ok)
 	}

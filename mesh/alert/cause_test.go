@@ -150,7 +150,7 @@ func TestTeller_AddedChannelsWorkBesideThoseOfTheFile(t *testing.T) {
 	tell(t, teller, poolFull)
 	inFile.want(t, "tank is full.")
 	for i, dry := range []bool{true, false, false} {
-		c, isNew, err := teller.Add(control.AddAlertChannel{Kind: "ntfy", URL: added.url, Dry: control.Dry{DryRun: dry}})
+		c, isNew, err := teller.Add(control.AddAlertChannel{Kind: "ntfy", URL: added.url, DryRun: dry})
 		if err != nil || c.Name != "ntfy-1" || isNew != (i < 2) {
 			t.Fatalf("attempt %d: %+v, %v, %v", i, c, isNew, err)
 		}

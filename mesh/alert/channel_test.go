@@ -71,7 +71,7 @@ func TestTeller_DeliversOnEveryChannel(t *testing.T) {
 	}
 	server, mail := startMailServer(t)
 	teller := alert.Teller{
-		Config:    alert.Config{Command: program, Webhook: web.URL, Mail: "owner@example.org", Server: "smtp://" + server},
+		Command: program, Webhook: web.URL, Mail: "owner@example.org", Server: "smtp://" + server,
 		Appliance: func() string { return "nas-a" },
 	}
 	channels, err := teller.Test(t.Context())

@@ -32,7 +32,7 @@ func (a *API) MeasureFolders(ctx context.Context, req control.MeasureFolders, se
 		return a.svc.Space.MeasureFolders(ctx, a.Engine.Pools.Of(pool.UUID, pool.Name), share, folder, &progress)
 	}
 	found, err := operation.Watch(ctx, measure, func() error {
-		return send(showFolders(space.Folders{Listing: foldersize.Listing{Path: folder, Size: progress.Size()}}))
+		return send(showFolders(space.Folders{Path: folder, Size: progress.Size()}))
 	})
 	if errors.Is(err, foldersize.ErrNoFolder) {
 		return problem.Errorf(problem.CodeFileNotFound, "share %s has no folder %s.", share.Name, shell.EscapePath(folder)).

@@ -66,7 +66,7 @@ func (a *API) HostVault(ctx context.Context, req control.HostVault) (control.Gue
 	}
 	g, code, err := a.svc.Hosting.Invite(ctx, hosting.Invitation{
 		Directory: req.Directory, Name: req.Name, Life: life, ByRoot: control.IsRoot(ctx), DryRun: req.DryRun,
-		Terms: hosting.Terms{QuotaBytes: req.QuotaBytes, MinKeepSeconds: req.MinKeepSeconds},
+		QuotaBytes: req.QuotaBytes, MinKeepSeconds: req.MinKeepSeconds,
 	})
 	if err != nil {
 		return control.GuestChange{}, err

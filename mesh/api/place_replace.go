@@ -13,7 +13,7 @@ import (
 // ReplacePlace sends the copies of a disk or vault, given as APPLIANCE:POOL, to another place instead. successor has the
 // same form, or is a mount point. In the result, OtherTasks lists the tasks that still send to the old place.
 func (a *API) ReplacePlace(ctx context.Context, old, successor string, dry control.Dry) (control.Protected, error) {
-	resolved, disks, err := a.protectRequest(ctx, control.Protect{SetPolicy: control.SetPolicy{To: []string{successor}, Dry: dry}})
+	resolved, disks, err := a.protectRequest(ctx, control.Protect{To: []string{successor}, Dry: dry})
 	if err != nil {
 		return control.Protected{}, err
 	}
@@ -40,7 +40,7 @@ func (a *API) ReplacePlace(ctx context.Context, old, successor string, dry contr
 		}
 	}
 	return control.Protected{
-		PolicyChange: control.PolicyChange{Placed: a.showPlaced(swapped.Placed)},
-		Vaults:       vaults, OtherTasks: swapped.OtherTasks, OtherCopies: disks.others,
+		Placed: a.showPlaced(swapped.Placed),
+		Vaults: vaults, OtherTasks: swapped.OtherTasks, OtherCopies: disks.others,
 	}, nil
 }

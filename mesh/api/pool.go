@@ -199,7 +199,7 @@ func (a *API) poolToAdopt(ctx context.Context, given string) (pools.View, error)
 func (a *API) describeAdoption(pool pools.View, adoption pooladmin.Adoption) control.PoolAdoption {
 	disk := adoption.Disk
 	return control.PoolAdoption{
-		Pool:      control.Pool{Appliance: a.Name(), Self: true, Name: pool.Name, Path: disk.Path, UUID: disk.UUID.String()},
+		Appliance: a.Name(), Self: true, Name: pool.Name, Path: disk.Path, UUID: disk.UUID.String(),
 		Unchanged: adoption.Unchanged,
 	}
 }

@@ -44,7 +44,7 @@ func (a *API) routineKeepers(ctx context.Context, isWanted func(source certs.ID,
 			return nil, err
 		}
 		keepers = append(keepers, routineKeeper{
-			Subject: snapshots.Subject{Name: t.Share, Tasks: []state.Task{t}}, source: a.Me, share: reported.ShareName,
+			Name: t.Share, Tasks: []state.Task{t}, source: a.Me, share: reported.ShareName,
 			address: reported.PoolName + ":" + reported.ShareName, routine: reported.Routine, chore: reported.LatestChore,
 		})
 	}

@@ -33,7 +33,7 @@ func (a *API) RunAt(task string, number uint64) (control.Run, error) {
 		return a.svc.View.Run(rec), err
 	}
 	return control.Run{
-		Record: control.Record{Task: task, Number: number}, Side: control.SendSide, Result: control.ResultRunning,
+		Task: task, Number: number, Side: control.SendSide, Result: control.ResultRunning,
 		Reason: phrase.Of(a.Steps.Get(task).Reason),
 	}, err
 }

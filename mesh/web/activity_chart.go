@@ -55,7 +55,7 @@ func (c columnChart) laidOut(scale columns.Scale) columnChart {
 // chartPeriodAt names the hour, day or month that starts at a time. Only some periods get a label.
 func (l locale) chartPeriodAt(span control.Range, index int, start time.Time, values ...int64) chartPeriod {
 	local := l.Local(start)
-	p := chartPeriod{Column: columns.Column{Values: values}}
+	p := chartPeriod{Values: values}
 	switch span {
 	case control.RangeYear:
 		p.Name = local.Format("January 2006")

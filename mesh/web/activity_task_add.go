@@ -38,7 +38,7 @@ func (s *Server) addTask(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &newTask{AddTask: control.AddTask{Pool: param(r, "pool")}}
+	n := &newTask{Pool: param(r, "pool")}
 	target := &form.Field{
 		Name: "to", Label: "Target", Kind: form.SelectField, Options: targets, Read: form.Into(&n.To, form.Verbatim),
 		Help:  "An appliance gives access on its Pools page.",
@@ -56,7 +56,7 @@ func (s *Server) addTask(r *http.Request) (*form.Form, error) {
 }
 
 func (s *Server) addLocalTask(r *http.Request) (*form.Form, error) {
-	f, err := s.newTaskForm(r.Context(), "Add local-only task", &newTask{AddTask: control.AddTask{LocalOnly: true}})
+	f, err := s.newTaskForm(r.Context(), "Add local-only task", &newTask{LocalOnly: true})
 	if err != nil {
 		return nil, err
 	}

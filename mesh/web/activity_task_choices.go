@@ -147,7 +147,7 @@ func (e *settingsEditor) historyChoice() *form.Field {
 	presets := form.PresetsOf(usualHistories...)
 	if !e.localOnly {
 		presets = append(presets, form.Preset{
-			Option: form.Option{Value: fitsPreset, Label: fitsLabel}, Text: fitsRules, IsConditional: !e.current.Thins(),
+			Value: fitsPreset, Label: fitsLabel, Text: fitsRules, IsConditional: !e.current.Thins(),
 		})
 	}
 	e.history = form.AsPresetField(f, presets, normaliser(keepTargetInput), form.DescribeKeep(f.Value))

@@ -7,12 +7,11 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/say"
 )
 
 func TestLocale_Formats(t *testing.T) {
 	zone := time.FixedZone("CET", 3600)
-	l := locale{Style: say.Style{Zone: zone}, Now: time.Date(2026, 12, 17, 0, 30, 0, 0, zone)}
+	l := locale{Zone: zone, Now: time.Date(2026, 12, 17, 0, 30, 0, 0, zone)}
 	before := func(d time.Duration) time.Time { return l.Now.Add(-d).UTC() }
 	for _, c := range []struct{ got, want string }{
 		{l.Amount(0), "0 B"},
@@ -45,7 +44,7 @@ func TestLocale_TimesAreAcceptedAsInput(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := locale{Style: say.Style{Zone: zone}, Now: time.Date(2026, 12, 17, 0, 30, 20, 0, zone)}
+	l := locale{Zone: zone, Now: time.Date(2026, 12, 17, 0, 30, 20, 0, zone)}
 	for _, age := range []time.Duration{7 * time.Second, 5 * time.Minute, 13 * time.Hour, 8 * day, 150 * day, 400 * day} {
 		at := l.Now.Add(-age)
 		for _, text := range []string{

@@ -59,7 +59,7 @@ func (roots webRoots) cardRemedies(c causeCard) (arranged cardRemedies) {
 	all := roots.remedies(hints)
 	repairing := len(roots.remedies(seq.Filter(hints, func(h hint.Hint) bool { return rankOf(h) == repairs })))
 	local := func(l causeLink) shownRemedy {
-		return shownRemedy{Remedy: remedy.Remedy{Label: l.Label}, URL: roots("") + strings.TrimPrefix(l.URL, "/")}
+		return shownRemedy{Label: l.Label, URL: roots("") + strings.TrimPrefix(l.URL, "/")}
 	}
 	for i, l := range c.Links {
 		all = slices.Insert(all, repairing+i, local(l))

@@ -11,13 +11,12 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/text/glossary"
-	"btrmesh/mesh/text/say"
 )
 
 func renderOverview(t *testing.T, st control.Status) string {
 	t.Helper()
 	st.Node.Appliance = "nas-a"
-	l := locale{Now: time.Date(2026, 12, 17, 15, 0, 0, 0, time.UTC), Style: say.Style{Self: "nas-a"}}
+	l := locale{Now: time.Date(2026, 12, 17, 15, 0, 0, 0, time.UTC), Self: "nas-a"}
 	return render(t, "status", page{locale: l, Data: l.overviewOf(st, nil)})
 }
 
@@ -171,7 +170,7 @@ func TestOverview_SafeVerdictIsOneSentence(t *testing.T) {
 		t.Error("the overview lists the patterns")
 	}
 
-	omissions := locale{Style: say.Style{Self: "nas-a"}}.omissionsIn("vault/usb", []subject{{Protection: &st.Protection[0]}, {Protection: &st.Protection[1]}})
+	omissions := locale{Self: "nas-a"}.omissionsIn("vault/usb", []subject{{Protection: &st.Protection[0]}, {Protection: &st.Protection[1]}})
 	if got, want := strings.Join(omissions, ". "), "Left out of share-000 in usb: *.iso"; got != want {
 		t.Errorf("the vault's page says %q, want %q", got, want)
 	}

@@ -151,7 +151,7 @@ func (s *Server) copyAllTo(ctx context.Context, added control.VaultChange, set t
 	set.EverySeconds = new(int64(setting.VaultEverySeconds))
 	to := []string{s.API.Name() + ":" + added.Vault.Pool}
 	result := vaultAdded(added)
-	protected, err := s.API.Protect(ctx, control.Protect{SetPolicy: control.SetPolicy{To: to, Set: set}})
+	protected, err := s.API.Protect(ctx, control.Protect{To: to, Set: set})
 	if err != nil {
 		result.IsWarning = true
 		result.Details = append(result.Details, "No share is copied there yet: "+problem.AsError(err).Msg)

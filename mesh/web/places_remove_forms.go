@@ -131,7 +131,7 @@ func (s *Server) removeVault(r *http.Request) (*form.Form, error) {
 
 // useVaultAgain adds a vault that this appliance has removed, under its former name.
 func (s *Server) useVaultAgain(r *http.Request) (*form.Form, error) {
-	a := &vaultAccess{AddVault: control.AddVault{Location: param(r, locationInput), MustExist: true}}
+	a := &vaultAccess{Location: param(r, locationInput), MustExist: true}
 	return &form.Form{
 		Title: "Use the vault again", Button: "Open the vault", Fields: []*form.Field{keyField("", form.Into(&a.Key, form.Required))},
 		Intro: []phrase.Text{phrase.Sprintf("Enter the key from the recovery sheet of %s. Its history continues.", a.Location)},

@@ -51,7 +51,7 @@ func (s *Server) editPlace(_ context.Context, p storagePlace) (*form.Form, error
 		if settings.patch == (task.Patch{}) { // a request without a setting would add copies
 			return control.Protected{}, nil
 		}
-		return s.API.Protect(ctx, control.Protect{SetPolicy: control.SetPolicy{To: p.targets(), Set: settings.patch, Dry: dry}})
+		return s.API.Protect(ctx, control.Protect{To: p.targets(), Set: settings.patch, Dry: dry})
 	}
 	l := s.locale()
 	return &form.Form{

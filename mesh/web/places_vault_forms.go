@@ -76,7 +76,7 @@ func (s *Server) changeVault(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	mustExist := v.Kind != control.VaultAtFriend // a friend's new disk gets a new vault
-	a := &vaultAccess{AddVault: control.AddVault{Name: v.Name, MustExist: mustExist}, knownLocation: v.Location}
+	a := &vaultAccess{Name: v.Name, MustExist: mustExist, knownLocation: v.Location}
 	fields := append(a.locationFields(), a.credentialFields()...)
 	if isRemote(v) {
 		fields = append(fields, readDataField(v.ReadData, &a.ReadData))
@@ -274,7 +274,7 @@ func (s *Server) recoverFromVault(r *http.Request) (*form.Form, error) {
 	if found.Source(false) == ondisk.FromPool {                       // hints have one command for both
 		return s.recoverFromDisk(r)
 	}
-	a := &vaultAccess{AddVault: control.AddVault{MustExist: true, TakeOver: true}}
+	a := &vaultAccess{MustExist: true, TakeOver: true}
 	asOf := &form.Field{
 		Name: "as-of", Label: "As of", Advanced: true, Read: form.Into(&a.AsOf, s.moment),
 		Help: "If an attacker has deleted or changed the files in a versioned bucket or at a friend's: a time before that, " +

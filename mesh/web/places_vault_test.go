@@ -15,7 +15,7 @@ import (
 func TestPlaces_ListsVaultsAsPlaces(t *testing.T) {
 	st := meshOfPlaces(2)
 	st.Send = []control.Task{{Enabled: true, Pool: "tank", Target: "nas-0", TargetPool: "vault/cloud"}}
-	st.MeshTasks = []control.MeshTask{{Appliance: "nas-1", Task: control.Task{Enabled: true, Target: "nas-1", TargetPool: "vault/usb"}}}
+	st.MeshTasks = []control.MeshTask{{Appliance: "nas-1", Enabled: true, Target: "nas-1", TargetPool: "vault/usb"}}
 	unconfirmed := control.CopyHealth{State: copystate.Uncounted, Reason: copystate.ReasonKeyUnconfirmed}
 	st.Protection = []control.Protection{{Copies: []control.Copy{{Appliance: "nas-1", Pool: "vault/usb", Health: unconfirmed}}}}
 	st.Disks = []control.Disk{{Appliance: "nas-0", Pool: "vault/safe", State: control.DiskAway}}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/say"
 )
 
 func TestSetupSteps(t *testing.T) {
@@ -55,7 +54,7 @@ func TestSetupSteps(t *testing.T) {
 		},
 		"skipped steps block nothing": {[]change{share, skip("pair", "protect", "alert")}, "[Done Skipped Not needed Skipped Skipped Not needed]"},
 	} {
-		f := setupFacts{locale: locale{Style: say.Style{Zone: time.UTC}, Now: now}}
+		f := setupFacts{Zone: time.UTC, Now: now}
 		f.status.Node.Appliance = "nas-a"
 		f.status.Pools = []control.Pool{{Appliance: "nas-a", Self: true, Name: "tank", State: control.PoolOpen}}
 		for _, apply := range c.changes {
@@ -77,7 +76,7 @@ func TestSetupSteps(t *testing.T) {
 func TestSetupSteps_ShowFailedChannelBesideWorkingOne(t *testing.T) {
 	now := time.Date(2026, 12, 17, 15, 9, 0, 0, time.UTC)
 	f := setupFacts{
-		locale:   locale{Style: say.Style{Zone: time.UTC}, Now: now},
+		Zone: time.UTC, Now: now,
 		channels: []control.AlertChannel{{Name: "ntfy", TestedAt: now}, {Name: "mail", Problem: "refused"}},
 	}
 	if step := f.alert(); step.Problem != "mail failed: refused" || len(step.Actions) == 0 {

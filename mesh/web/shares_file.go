@@ -135,7 +135,7 @@ func (s *Server) changes(r *http.Request) (any, error) {
 		return nil, err
 	}
 	from := cmp.Or(r.FormValue("from"), r.FormValue("at"), "latest")
-	files := fileBrowser{of: of, browseRequest: browseRequest{Path: cleanPath(r.FormValue("path")), At: from, Changed: true}}
+	files := fileBrowser{of: of, Path: cleanPath(r.FormValue("path")), At: from, Changed: true}
 	address := files.Folder().address()
 	snapshots, err := s.API.FileSnapshots(r.Context(), fileapi.FileRequest{Path: address})
 	if err != nil {

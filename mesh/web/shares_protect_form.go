@@ -17,7 +17,7 @@ import (
 func (s *Server) protectShare(r *http.Request) (*form.Form, error) {
 	names := slices.DeleteFunc(strings.Split(param(r, "share"), "\n"), func(name string) bool { return name == "" })
 	share := cmp.Or(strings.Join(names, ", "), param(r, "pattern"), "all shares")
-	req := control.Protect{SetPolicy: control.SetPolicy{Name: param(r, "policy"), All: len(names) == 0, Dry: dryRun}, Names: names}
+	req := control.Protect{Name: param(r, "policy"), All: len(names) == 0, Dry: dryRun, Names: names}
 	if pattern := param(r, "pattern"); pattern != "" {
 		req.All = false
 		req.Shares = []string{pattern}

@@ -12,18 +12,17 @@ import (
 
 	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 )
 
-var shareLocale = locale{Style: say.Style{Zone: time.UTC}, Now: time.Date(2026, time.December, 17, 15, 9, 0, 0, time.UTC)}
+var shareLocale = locale{Zone: time.UTC, Now: time.Date(2026, time.December, 17, 15, 9, 0, 0, time.UTC)}
 
 func ownShare(name string, phase task.Phase, targets ...string) subject {
 	of := subject{Address: "tank:" + name, Share: name, Source: "nas-a", Pool: "tank", Path: "/tank/" + name}
 	for _, target := range targets {
 		of.Tasks = append(of.Tasks, control.Task{
 			Name: name + "-" + target, Target: target, TargetPool: "tank", Phase: phase, Enabled: phase.Runs(),
-			TaskSettings: control.TaskSettings{EverySeconds: 3600},
+			EverySeconds: 3600,
 		})
 	}
 	return of

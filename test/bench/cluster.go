@@ -65,7 +65,7 @@ func (f *cluster) hold(ctx context.Context) error {
 	for _, a := range f.to {
 		_, err := control.Call(ctx, f.from.client, control.RouteTaskAdd, control.AddTask{
 			Share: shareName, To: a.name, Pool: poolName, Name: a.name,
-			TaskSettings: control.TaskSettings{EverySeconds: 86400, KeepTarget: "2"},
+			EverySeconds: 86400, KeepTarget: "2",
 		})
 		if err != nil {
 			return err

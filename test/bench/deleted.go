@@ -43,7 +43,7 @@ func benchDeleted(ctx context.Context, o options, stdout, _ io.Writer) (err erro
 	if err != nil {
 		return err
 	}
-	r := &deletedRig{rig: rig{size: max(int(deletedFiles*o.scale), filesPerFolder)}}
+	r := &deletedRig{size: max(int(deletedFiles*o.scale), filesPerFolder)}
 	defer func() { err = errors.Join(err, r.close(ctx), site.close()) }()
 	if err := r.open(ctx, site, program); err != nil {
 		return err

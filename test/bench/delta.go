@@ -37,7 +37,7 @@ func benchDelta(ctx context.Context, o options, stdout, stderr io.Writer) (err e
 	if err != nil {
 		return err
 	}
-	b := &deltaBench{wan: wan{transfer: &transfer{workspace: g}}, rate: int64(o.mbit) * 1_000_000}
+	b := &deltaBench{transfer: &transfer{workspace: g}, rate: int64(o.mbit) * 1_000_000}
 	defer func() { err = errors.Join(err, b.close(ctx), g.close()) }()
 	if err := b.open(ctx); err != nil {
 		return err

@@ -41,8 +41,8 @@ func benchLarge(ctx context.Context, o options, stdout, stderr io.Writer) (err e
 
 	if len(cases) > 0 {
 		files := max(int(largeFiles*o.scale), filesPerFolder)
-		small := &largeRig{rig: rig{size: files}, log: stderr}
-		large := &largeRig{rig: rig{size: files * growthFactor}, log: stderr}
+		small := &largeRig{size: files, log: stderr}
+		large := &largeRig{size: files * growthFactor, log: stderr}
 		for _, r := range []*largeRig{small, large} {
 			if err := r.run(ctx, site, program, cases, o.runs); err != nil {
 				return fmt.Errorf("%d files: %w", r.size, err)

@@ -1,11 +1,11 @@
 module btrmesh/test/browser
 
-go 1.26.0
+go 1.27.0
 
 require (
 	btrmesh v0.0.0
-	github.com/chromedp/cdproto v0.161.6
-	github.com/chromedp/chromedp v0.24.8
+	github.com/chromedp/cdproto v0.162.8
+	github.com/chromedp/chromedp v0.25.0
 )
 
 require (

@@ -89,7 +89,7 @@ func redeemAs(m *meshtest.Member, inv certs.Invite, who byte) error {
 	key := ed25519.PublicKey(bytes.Repeat([]byte{who}, ed25519.PublicKeySize))
 	peer, exporter := certs.IDOf(key), []byte("exporter")
 	_, err := m.Daemon.Node.Redeem(m.Ctx(), wire.JoinRequest{
-		JoinHello: wire.JoinHello{Name: fmt.Sprintf("nas-%d", who)}, Peer: peer, Key: key,
+		Name: fmt.Sprintf("nas-%d", who), Peer: peer, Key: key,
 		Remote:   netip.MustParseAddrPort("10.0.0.9:7945"),
 		InviteID: inv.ID, Exporter: exporter, Proof: inv.Key().Joiner(exporter, peer, m.Identity.ID()),
 	})

@@ -102,7 +102,7 @@ func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
 		meshtest.PairNodes(a, b)
 		added := a.AddWith(control.AddTask{
 			Share: "photos", To: b.Name, Pool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 60, KeepTarget: "last=1"},
+			EverySeconds: 60, KeepTarget: "last=1",
 		})
 		archive := a.Add("photos-2026", b, 60)
 		a.Churn("photos", 3)

@@ -110,7 +110,7 @@ func TestApply_DryRunReadsPoolsOnce(t *testing.T) {
 		}
 		reads := func() int { return a.Fake.Calls(btrfstest.OpShares) + b.Fake.Calls(btrfstest.OpReplicas) }
 		before := reads()
-		a.WantApplied(control.Apply{TOML: text.String(), Dry: control.Dry{DryRun: true}}, policies+tasks)
+		a.WantApplied(control.Apply{TOML: text.String(), DryRun: true}, policies+tasks)
 		if n := reads() - before; n > 5 {
 			f.T.Errorf("the pools were listed %d times", n)
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 func tryLeave(home, standIn *meshtest.Member, dry bool) (last control.ShareOperation) {
-	req := control.HandOverShares{All: true, To: standIn.Name, ForGood: true, Dry: control.Dry{DryRun: dry}}
+	req := control.HandOverShares{All: true, To: standIn.Name, ForGood: true, DryRun: dry}
 	home.Check(home.HandOverShares(home.Ctx(), req, meshtest.LastOf(&last)))
 	return last
 }

@@ -41,7 +41,7 @@ func TestFailback_PlaceholderNeverReplacesData(t *testing.T) {
 				b.HandOverAll(a)
 				switch way {
 				case "protected meanwhile":
-					a.AddWith(control.AddTask{Share: "photos/raw", To: b.Name, TaskSettings: control.TaskSettings{EverySeconds: 300}})
+					a.AddWith(control.AddTask{Share: "photos/raw", To: b.Name, EverySeconds: 300})
 					time.Sleep(time.Minute)
 				case "with files":
 					a.WantRefusal(a.TryFailback(b), problem.CodePartMissing)

@@ -47,7 +47,7 @@ func TestFailover_RelayedCopy(t *testing.T) {
 func failOverToRelayed(a, b, c *meshtest.Member) {
 	b.Add("photos@nas-a", c, 300)
 	time.Sleep(time.Minute)
-	plan, err := c.TakeOver(control.TakeOver{Shares: []string{"photos"}, Dry: control.Dry{DryRun: true}})
+	plan, err := c.TakeOver(control.TakeOver{Shares: []string{"photos"}, DryRun: true})
 	if err != nil || !strings.Contains(meshtest.WarningsOf(plan), "nas-a still has photos in use") {
 		c.T.Errorf("the plan warns %q, %v", meshtest.WarningsOf(plan), err)
 	}

@@ -97,7 +97,7 @@ func TestFailover_PlannedMoveLosesNoWrite(t *testing.T) {
 func TestFailover_WarnsOfAShareThatIsStillInUse(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		var planned control.ShareOperation
-		b.Check(b.Failover(b.Ctx(), control.TakeOver{All: true, From: a.Name, Dry: control.Dry{DryRun: true}}, meshtest.LastOf(&planned)))
+		b.Check(b.Failover(b.Ctx(), control.TakeOver{All: true, From: a.Name, DryRun: true}, meshtest.LastOf(&planned)))
 		if len(planned.Warnings) != 1 || !strings.Contains(planned.Warnings[0].String(), "handover photos --to nas-b") {
 			a.T.Errorf("the warnings of the preview are %q", planned.Warnings)
 		}

@@ -16,7 +16,7 @@ func tidyUp(m *meshtest.Member, shares ...string) control.Tidied {
 	m.T.Helper()
 	before, err := m.Fake.Dump()
 	m.Check(err)
-	would, err := m.Tidy(m.Ctx(), control.Tidy{Shares: shares, Dry: control.Dry{DryRun: true}})
+	would, err := m.Tidy(m.Ctx(), control.Tidy{Shares: shares, DryRun: true})
 	m.Check(err)
 	if after, _ := m.Fake.Dump(); len(after) < len(before) {
 		m.T.Errorf("the dry run changed %d subvolumes to %d", len(before), len(after))

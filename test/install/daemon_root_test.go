@@ -29,7 +29,7 @@ type service struct {
 // newService prepares a daemon that takes its name from the configuration file.
 func newService(t *testing.T) *service {
 	t.Helper()
-	n := &service{Config: daemon.Config{Program: lab.Program(t), Dir: t.TempDir(), Listen: "127.0.0.1:0"}}
+	n := &service{Program: lab.Program(t), Dir: t.TempDir(), Listen: "127.0.0.1:0"}
 	n.configure(t, "name = \"nas-t\"\n")
 	return n
 }

@@ -87,7 +87,7 @@ func TestVerify_ScheduleGivesWayToRunsOnlyForAWhile(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.Set(task, `{"verify_every_seconds":3600}`)
 		a.NewShare("video", map[string]string{"film": meshtest.Blob(1, 1<<20)})
-		a.AddWith(control.AddTask{Share: "video", To: b.Name, TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		a.AddWith(control.AddTask{Share: "video", To: b.Name, EverySeconds: 60})
 		b.Volume.SlowCommits(2 * time.Hour) // the target is never idle
 		time.Sleep(70 * time.Minute)
 		replicas, err := b.Replicas(b.Ctx(), control.Where{})

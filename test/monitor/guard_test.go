@@ -38,7 +38,7 @@ func TestGuard_SlowAttackWarnsUntilAcknowledged(t *testing.T) {
 			b.Restart()
 			a.Rewrite(i, i+5, "encrypted")
 		}
-		_, err := b.Acknowledge(b.Ctx(), control.Acknowledge{Shares: []string{"docs@nas-a"}, Dry: control.Dry{DryRun: true}})
+		_, err := b.Acknowledge(b.Ctx(), control.Acknowledge{Shares: []string{"docs@nas-a"}, DryRun: true})
 		b.Check(err)
 		wantGuarded(b, a, 100)
 		a.WantCondition("guard.mass_change", true)
@@ -385,7 +385,7 @@ func TestAcknowledge_DryRunReportsTheAlarmAsRaised(t *testing.T) {
 			a.Cluster.Advance(6 * time.Minute)
 		}
 		for _, dry := range []bool{true, false} {
-			done, err := b.Acknowledge(b.Ctx(), control.Acknowledge{Dry: control.Dry{DryRun: dry}})
+			done, err := b.Acknowledge(b.Ctx(), control.Acknowledge{DryRun: dry})
 			b.Check(err)
 			if pin := done.Changes[0].Pin; pin.Alarm != dry {
 				b.T.Errorf("with dry run %v, the pin is %+v", dry, pin)

@@ -38,7 +38,7 @@ func TestHints_LeadFromALostApplianceToRecover(t *testing.T) {
 		const failover = "sudo btrmesh failover --all --from nas-a"
 		const forget = "if it will not return and you do not need its shares: sudo btrmesh appliance remove nas-a"
 		wantHints(b, "sudo btrmesh appliance replace nas-a  #", "then, on the successor: sudo btrmesh recover", failover, forget)
-		plan, err := b.TakeOver(control.TakeOver{All: true, From: "nas-a", Dry: control.Dry{DryRun: true}})
+		plan, err := b.TakeOver(control.TakeOver{All: true, From: "nas-a", DryRun: true})
 		if err != nil || len(plan.Shares) == 0 || len(plan.Shares[0].Targets) > 0 {
 			t.Errorf("failover: %+v, %v; want no task to the removed source", plan, err)
 		}
@@ -151,7 +151,7 @@ func TestTask_AdvisesNoTaskForContainerLayers(t *testing.T) {
 
 func TestFailover_KnowsOfACompletedHandover(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		req := control.TakeOver{Shares: []string{"docs@nas-a"}, Dry: control.Dry{DryRun: true}}
+		req := control.TakeOver{Shares: []string{"docs@nas-a"}, DryRun: true}
 		before, err := b.TakeOver(req)
 		b.Check(err)
 		a.MustHandOver("docs-nas-b")
@@ -171,7 +171,7 @@ func TestDeleteReplica_SeesTheShareOfAnArchivedTask(t *testing.T) {
 		a.Check(err)
 		isLastCopy := func() bool {
 			time.Sleep(time.Minute)
-			plan, err := b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos@nas-a", Dry: control.Dry{DryRun: true}})
+			plan, err := b.DeleteReplica(b.Ctx(), control.DeleteReplica{Replica: "photos@nas-a", DryRun: true})
 			b.Check(err)
 			return plan.LastCopy
 		}
@@ -188,7 +188,7 @@ func TestDeleteReplica_SeesTheShareOfAnArchivedTask(t *testing.T) {
 func TestCreateSnapshot_SaysHowToPinItOnEachTarget(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Write("docs", map[string]string{"letter": "signed"})
-		created, err := a.CreateSnapshot(a.Ctx(), control.CreateSnapshot{Share: "docs", PinTerms: control.PinTerms{Note: "for tax"}})
+		created, err := a.CreateSnapshot(a.Ctx(), control.CreateSnapshot{Share: "docs", Note: "for tax"})
 		a.Check(err)
 		name := created.Snapshots[0]
 		want := []string{"on nas-b: sudo btrmesh snapshot pin docs@nas-a " + name + " --note 'for tax'"}

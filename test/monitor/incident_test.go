@@ -94,7 +94,7 @@ func TestIncident_LocalOnly(t *testing.T) {
 		a := f.Nodes[0]
 		good := meshtest.NumberedFiles(0, 20, "good")
 		a.NewShare("docs", good)
-		a.AddWith(control.AddTask{Share: "docs", LocalOnly: true, TaskSettings: control.TaskSettings{EverySeconds: 3600}})
+		a.AddWith(control.AddTask{Share: "docs", LocalOnly: true, EverySeconds: 3600})
 		time.Sleep(time.Minute)
 		a.Write("docs", meshtest.NumberedFiles(0, 20, "an accident"))
 		a.RollBack("docs", "latest")
@@ -194,7 +194,7 @@ func TestIncident_PlanOffersSmallShare(t *testing.T) {
 			a.Write(share, meshtest.NumberedFiles(0, files, "encrypted"))
 		}
 		a.Cluster.Advance(6 * time.Minute)
-		plan := control.Rollback{BeforeAlarm: true, Dry: control.Dry{DryRun: true}}
+		plan := control.Rollback{BeforeAlarm: true, DryRun: true}
 		offers := a.Succeeds(a.TryRollback(plan)).Warnings
 		if len(offers) != 1 || !strings.HasSuffix(offers[0].String(), "sudo btrmesh rollback tank:videos --to "+good) {
 			a.T.Fatalf("the plan offers %q, want snapshot %s of videos", offers, good)

@@ -110,7 +110,7 @@ func TestProtection_PromotedOnTwoTargets(t *testing.T) {
 		a.MustHandOver(tasks[0])
 		b.Promote("photos@nas-a")
 		meshtest.WantProtection("no_copy", a, b, c)
-		plan, err := c.TakeOver(control.TakeOver{Shares: []string{"photos"}, Dry: control.Dry{DryRun: true}})
+		plan, err := c.TakeOver(control.TakeOver{Shares: []string{"photos"}, DryRun: true})
 		if warning := meshtest.WarningsOf(plan); !strings.Contains(warning, "already promoted on nas-b") {
 			f.T.Errorf("the second failover warns %q, %v", warning, err)
 		}

@@ -106,7 +106,7 @@ func TestRoutine_EvidenceStillRaisesTheAlarm(t *testing.T) {
 func TestRoutine_CanBeSeenAndUndone(t *testing.T) {
 	withHomes(t, func(a, b *meshtest.Member) {
 		chore(a, 12)
-		_, err := a.Acknowledge(a.Ctx(), control.Acknowledge{Shares: []string{"scans"}, Routine: true, Dry: control.Dry{DryRun: true}})
+		_, err := a.Acknowledge(a.Ctx(), control.Acknowledge{Shares: []string{"scans"}, Routine: true, DryRun: true})
 		a.Check(err)
 		if routine := routineOn(a, "scans"); routine != nil {
 			t.Errorf("the dry run has stored %+v", routine)

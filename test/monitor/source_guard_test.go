@@ -16,7 +16,7 @@ func withDumps(t *testing.T, test func(a, b *meshtest.Member, dump func())) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
 		a.NewShare("dumps", meshtest.NumberedFiles(0, 20, "first"))
-		a.AddWith(control.AddTask{Share: "dumps", LocalOnly: true, TaskSettings: control.TaskSettings{EverySeconds: 3600}})
+		a.AddWith(control.AddTask{Share: "dumps", LocalOnly: true, EverySeconds: 3600})
 		time.Sleep(time.Minute)
 		test(a, f.Nodes[1], func() {
 			time.Sleep(time.Second)
@@ -32,7 +32,7 @@ func TestSourceGuard_CanBeSetForAShare(t *testing.T) {
 			_, err := a.SetGuard(a.Ctx(), req)
 			a.Check(err)
 		}
-		set(control.SetGuard{Replica: "dumps", Guard: "off", Dry: control.Dry{DryRun: true}})
+		set(control.SetGuard{Replica: "dumps", Guard: "off", DryRun: true})
 		dump()
 		wantAlarms(a, 1)
 		if len(a.HintsWith("acknowledge dumps --from nas-a --routine")) == 0 {

@@ -233,7 +233,7 @@ func TestStatus_UnpluggedDiskIsOffline(t *testing.T) {
 		a.AutoPools = true
 		a.Start()
 		meshtest.SmallShare(a)
-		name := a.AddWith(control.AddTask{Share: "photos", To: a.Name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 86400}})
+		name := a.AddWith(control.AddTask{Share: "photos", To: a.Name, Pool: "usb", EverySeconds: 86400})
 		time.Sleep(time.Minute)
 		meshtest.WantProtection("safe", a)
 

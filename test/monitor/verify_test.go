@@ -155,7 +155,7 @@ func TestVerify_Cancel(t *testing.T) {
 func TestVerify_LocalTarget(t *testing.T) {
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.AddWith(control.AddTask{
-			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
+			Share: "photos", To: "nas-a", Pool: "usb", EverySeconds: 3600,
 		})
 		time.Sleep(10 * time.Second)
 		a.USB.Scratch = a.Volume.Scratch

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
@@ -74,7 +73,7 @@ func TestVerifyTree_NamesMissingPart(t *testing.T) {
 		if end := b.VerifyOne(control.Verify{}); end.Error != nil || len(end.Verified.Nested) != 1 {
 			b.T.Errorf("the replicas that exist were verified with %+v, %+v", end.Verified, end.Error)
 		}
-		end, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", Test: true, Tolerance: fileapi.Tolerance{AllowMissing: true}})
+		end, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", Test: true, AllowMissing: true})
 		if err != nil || len(end.Verified.Nested) != 1 {
 			b.T.Errorf("with --allow-missing, the test ended with %+v, %v", end.Verified, err)
 		}

@@ -149,7 +149,7 @@ func TestLastResort_OnlyVaultWarnsOfTheSharesWithoutACopy(t *testing.T) {
 		if !strings.HasSuffix(hints[len(hints)-1].String(), "vault remove usb") {
 			t.Errorf("the hints of sync are %q", hints)
 		}
-		would, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb", Dry: control.Dry{DryRun: true}})
+		would, err := a.RemoveVault(a.Ctx(), control.RemoveVault{Vault: "usb", DryRun: true})
 		a.Check(err)
 		if g := would.GivenUp; len(g.RemovedPolicies) != 1 || !slices.Equal(g.Uncopied, []string{"photos", "photos/raw"}) {
 			t.Errorf("the preview has %+v", g)

@@ -49,7 +49,7 @@ func TestApply_IsIdempotentWithOfflineTarget(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.NewShare("music", map[string]string{"song": "la"})
 		b.Halt()
-		a.WantApplied(control.Apply{TOML: sampleManifest, Dry: control.Dry{DryRun: true}}, 5)
+		a.WantApplied(control.Apply{TOML: sampleManifest, DryRun: true}, 5)
 		a.WantApplied(control.Apply{TOML: sampleManifest}, 5)
 		a.WantApplied(control.Apply{TOML: sampleManifest}, 0)
 		a.WantApplied(control.Apply{TOML: a.MustExport()}, 0)
@@ -254,7 +254,7 @@ func TestApply_TrustBelongsToTheKey(t *testing.T) {
 			a.T.Errorf("the warnings are %q", applied.Warnings)
 		}
 		const byName = "[[appliance]]\nname = 'nas-c'\ntrusted = true\n"
-		a.WantApplied(control.Apply{TOML: byName, Dry: control.Dry{DryRun: true}}, 1)
+		a.WantApplied(control.Apply{TOML: byName, DryRun: true}, 1)
 		a.Cluster.Advance(5 * time.Minute)
 		c.WantNoReplica()
 

@@ -70,7 +70,7 @@ func TestDrain_WarnsOfANewTaskToTheAppliance(t *testing.T) {
 		meshtest.PairNodes(a, b)
 		meshtest.SmallShare(a)
 		drain(a, b, false)
-		added, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos", To: "nas-b", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		added, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos", To: "nas-b", EverySeconds: 60})
 		a.Check(err)
 		if len(added.Warnings) != 1 || !strings.HasSuffix(added.Warnings[0].String(), "sudo btrmesh appliance drain nas-b --undo") {
 			f.T.Errorf("warnings: %q", added.Warnings)
@@ -106,7 +106,7 @@ func TestTrust_EndsShortageAndCanBeWithdrawn(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantMention("sudo btrmesh appliance trust nas-c")
 
-		would, err := a.Trust(a.Ctx(), control.TrustAppliance{Appliance: "nas-c", Dry: control.Dry{DryRun: true}})
+		would, err := a.Trust(a.Ctx(), control.TrustAppliance{Appliance: "nas-c", DryRun: true})
 		a.Check(err)
 		time.Sleep(time.Minute)
 		c.WantNoReplica()
@@ -133,7 +133,7 @@ func TestAddPolicy_GrantGivesNoTrust(t *testing.T) {
 	meshtest.WithStranger(t, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
 		c.Grant(a)
 		would, err := a.AddPolicy(a.Ctx(), control.SetPolicy{
-			Name: "everything", All: true, Copies: 1, Set: task.Patch{EverySeconds: new(int64(300))}, Dry: control.Dry{DryRun: true},
+			Name: "everything", All: true, Copies: 1, Set: task.Patch{EverySeconds: new(int64(300))}, DryRun: true,
 		})
 		a.Check(err)
 		if want := (control.Fact{Name: "trusted", Text: "nas-b"}); !slices.Contains(would.Plan.Facts, want) {

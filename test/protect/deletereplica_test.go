@@ -96,7 +96,7 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 				a.Fake.HideShare("photos")
 				for _, dry := range []bool{true, false} {
 					_, err := a.DisableTask(a.Ctx(), control.DisableTask{
-						Task: task, Release: true, Dry: control.Dry{DryRun: dry},
+						Task: task, Release: true, DryRun: dry,
 					})
 					meshtest.WantCode(f.T, err, problem.CodeUsage)
 				}

@@ -27,7 +27,7 @@ func withLoneAppliance(t *testing.T, test func(a *meshtest.Member)) {
 }
 
 func toDisk(path string) control.Protect {
-	return control.Protect{SetPolicy: control.SetPolicy{To: []string{path}}}
+	return control.Protect{To: []string{path}}
 }
 
 // protectToDisk also confirms the key of a new vault.
@@ -269,8 +269,8 @@ func TestStatus_SuggestsAMountedDiskForARestoredCopy(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
 		a := r.A
 		a.MustEditPolicy(control.SetPolicy{To: r.Targets()[1:]})
-		add := control.AddTask{Share: "photos", To: "nas-a", Pool: "usb1"}
-		add.EverySeconds = 3600
+		add := control.AddTask{Share: "photos", To: "nas-a", Pool: "usb1",
+			EverySeconds: 3600}
 		_, err := a.AddTask(a.Ctx(), add)
 		a.Check(err)
 		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb1", As: "copy"}))

@@ -23,7 +23,7 @@ func wantDrain(m *meshtest.Member, req control.DrainAppliance, state control.Dra
 
 func TestDrain_SuccessorTakesThePlaceInThePolicy(t *testing.T) {
 	meshtest.WithNamedTarget(t, func(f *meshtest.Cluster, a *meshtest.Member) {
-		progress := control.DrainAppliance{Dry: control.Dry{DryRun: true}}
+		progress := control.DrainAppliance{DryRun: true}
 		wantDrain(a, progress, control.DrainCopying, "nas-c")
 		wantDrain(a, control.DrainAppliance{To: "nas-d"}, control.DrainCopying, "nas-d")
 		time.Sleep(3 * time.Second) // less than the interval of the policies
@@ -113,7 +113,7 @@ func TestDrain_AnotherSuccessorTakesTheUnconfirmedShares(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.WantTasks("photos-nas-b photos-nas-c")
 
-		wantDrain(a, control.DrainAppliance{To: "nas-d", Dry: control.Dry{DryRun: true}}, control.DrainCopying, "nas-d")
+		wantDrain(a, control.DrainAppliance{To: "nas-d", DryRun: true}, control.DrainCopying, "nas-d")
 		wantDrain(a, control.DrainAppliance{To: "nas-d"}, control.DrainCopying, "nas-d")
 		time.Sleep(time.Minute)
 		a.WantTasks("photos-nas-d")
@@ -128,7 +128,7 @@ func TestDrain_CopyOnDrainedApplianceDoesNotCount(t *testing.T) {
 		time.Sleep(time.Minute)
 		_, err := a.Drain(a.Ctx(), control.DrainAppliance{Appliance: "nas-c", To: "nas-d"})
 		a.Check(err)
-		wantDrain(a, control.DrainAppliance{Dry: control.Dry{DryRun: true}}, control.DrainOnlyCopy, "")
+		wantDrain(a, control.DrainAppliance{DryRun: true}, control.DrainOnlyCopy, "")
 	})
 }
 
@@ -164,7 +164,7 @@ func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 
 		_, err := a.DisableTask(a.Ctx(), control.DisableTask{Task: task, Release: true})
 		meshtest.WantCode(f.T, err, problem.CodeUsage)
-		purge, err := a.Purge(a.Ctx(), control.Purge{Dry: control.Dry{DryRun: true}})
+		purge, err := a.Purge(a.Ctx(), control.Purge{DryRun: true})
 		a.Check(err)
 		if len(purge.Losses) == 0 {
 			f.T.Error("a purge names no loss")

@@ -18,7 +18,7 @@ func TestDryRun_ChangesNothing(t *testing.T) {
 		snapshots := len(a.SnapshotsOf())
 		dry := control.Dry{DryRun: true}
 		add, err := a.AddTask(a.Ctx(), control.AddTask{
-			Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}, Dry: dry,
+			Share: "music", To: "nas-b", Pool: "tank", EverySeconds: 60, Dry: dry,
 		})
 		if err != nil || add.Plan == nil || add.Task != nil || add.Plan.Task.Name != "music-nas-b" ||
 			add.Plan.Refused != nil {
@@ -83,8 +83,8 @@ func TestDryRun_ReportsRefusal(t *testing.T) {
 		a.NewShare("music", map[string]string{"song": meshtest.Blob(1, 1<<20)})
 		b.Fake.Resize(1 << 20)
 		add, err := a.AddTask(a.Ctx(), control.AddTask{
-			Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
-			Dry: control.Dry{DryRun: true},
+			Share: "music", To: "nas-b", Pool: "tank", EverySeconds: 60,
+			DryRun: true,
 		})
 		if err != nil || add.Plan.Refused == nil || add.Plan.Refused.Code != problem.CodeNoSpace {
 			t.Errorf("add: %+v, %v", add.Plan, err)
@@ -100,7 +100,7 @@ func TestAddTask_RejectsInvalidRequests(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.NewShare("music", map[string]string{"album/song": "la"})
 		good := control.AddTask{
-			Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Share: "music", To: "nas-b", Pool: "tank", EverySeconds: 60,
 		}
 		for name, c := range map[string]struct {
 			change func(*control.AddTask)

@@ -177,7 +177,7 @@ func TestShareName_SelectsTaskAndReplica(t *testing.T) {
 		b := f.Nodes[1]
 		a.NewShare("photos2", nil)
 		a.Add("photos2", b, 3600)
-		a.AddWith(control.AddTask{Share: "photos", To: b.Name, Name: "offsite", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
+		a.AddWith(control.AddTask{Share: "photos", To: b.Name, Name: "offsite", EverySeconds: 3600})
 		a.WantSynced()
 		if got := a.Shown("photos").Name; got != "offsite" {
 			f.T.Errorf("photos selects task %s", got)

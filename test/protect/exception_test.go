@@ -190,7 +190,7 @@ func TestApply_ShowsTheCopiesAndHistoriesThatItChanges(t *testing.T) {
 		}
 		a.MustProtect(control.SetPolicy{Exclude: []string{"docs"}})
 		for _, isDry := range []bool{true, false} {
-			applied, err := a.Apply(a.Ctx(), control.Apply{TOML: exported, Dry: control.Dry{DryRun: isDry}})
+			applied, err := a.Apply(a.Ctx(), control.Apply{TOML: exported, DryRun: isDry})
 			a.Check(err)
 			text := strings.Join(phrase.Strings(say.Texts(say.Style{}.EditedHistory(applied.History))), "\n")
 			if !strings.Contains(text, "2 years → 7 days") || strings.Contains(text, "keeps its own") {

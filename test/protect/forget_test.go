@@ -15,7 +15,7 @@ import (
 
 func forget(m *meshtest.Member, share string, dry bool) control.Tidied {
 	m.T.Helper()
-	done, err := m.Forget(m.Ctx(), control.Forget{Share: share, Dry: control.Dry{DryRun: dry}})
+	done, err := m.Forget(m.Ctx(), control.Forget{Share: share, DryRun: dry})
 	m.Check(err)
 	return done
 }

@@ -29,7 +29,7 @@ func TestGrant_RequiredForWrites(t *testing.T) {
 		a.WantWarning(control.Critical, "photos-nas-b is refused: nas-b does not let nas-a write into pool tank.")
 		_, err := a.AddTask(a.Ctx(), control.AddTask{
 			Share: "photos", To: "nas-b", Pool: "tank", Name: "second",
-			TaskSettings: control.TaskSettings{EverySeconds: 60},
+			EverySeconds: 60,
 		})
 		meshtest.WantCode(t, err, problem.CodeNotGranted)
 		if got := len(b.Committed(a, "photos")); got != 1 {
@@ -128,7 +128,7 @@ func TestAddTask_RejectsUnknownPool(t *testing.T) {
 		time.Sleep(5 * time.Second) // the first run
 		for pool, code := range map[string]string{"tonk": problem.CodePoolNotFound, "tank": problem.CodeTaskExists} {
 			_, err := a.AddTask(a.Ctx(), control.AddTask{
-				Share: "photos", To: "nas-b", Pool: pool, TaskSettings: control.TaskSettings{EverySeconds: 60},
+				Share: "photos", To: "nas-b", Pool: pool, EverySeconds: 60,
 			})
 			meshtest.WantCode(t, err, code)
 		}
@@ -198,7 +198,7 @@ func TestGrant_IncludesNestedSubvolumes(t *testing.T) {
 		b.WantReplicaOf(a, "photos/raw/2026")
 		a.WantMention("--add-share photos2")
 
-		_, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos2", To: b.Name, TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		_, err := a.AddTask(a.Ctx(), control.AddTask{Share: "photos2", To: b.Name, EverySeconds: 60})
 		meshtest.WantCode(a.T, err, problem.CodeNotGranted)
 	})
 }

@@ -72,7 +72,7 @@ func TestProtect_SettingChangesExactlyTheNamedCopies(t *testing.T) {
 				a.NewShare("docs", nil)
 				a.NewShare("private", nil)
 				a.MustProtect(control.SetPolicy{To: []string{"nas-b:tank", "nas-c:tank"}}, "photos", "music")
-				byHand := a.AddWith(control.AddTask{Share: "docs", To: "nas-b", Pool: "tank", TaskSettings: task.Settings{EverySeconds: 300}})
+				byHand := a.AddWith(control.AddTask{Share: "docs", To: "nas-b", Pool: "tank", EverySeconds: 300})
 
 				wantEdit(a, control.SetPolicy{Set: set, To: []string{"nas-c"}}, []string{"photos"}, "photos-nas-c")
 				wantEdit(a, control.SetPolicy{Set: set}, []string{"photos"}, "photos-nas-b")
@@ -91,7 +91,7 @@ func TestProtect_SettingSendsNoOtherShare(t *testing.T) {
 		wantEdit(a, every(7200, a.Shown(only).Target), nil, only)
 		wantEdit(a, control.SetPolicy{Name: "protected", Set: every(600).Set}, nil, only)
 		wantEdit(a, control.SetPolicy{ReplaceAfterSeconds: new(int64(3600))}, nil)
-		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{Name: "protcted", Set: every(600).Set}})
+		_, err := a.Protect(a.Ctx(), control.Protect{Name: "protcted", Set: every(600).Set})
 		meshtest.WantCode(t, err, problem.CodeUsage)
 		a.MustProtect(control.SetPolicy{Copies: 2})
 		a.MustProtect(control.SetPolicy{Exclude: []string{"secret*"}})
@@ -120,7 +120,7 @@ func TestProtect_SettingAddsOnlyTheNamedCopiesThatAreMissing(t *testing.T) {
 		}
 
 		before := a.MustExport()
-		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{Set: task.Patch{Ignore: new("*.mkv")}}})
+		_, err := a.Protect(a.Ctx(), control.Protect{Set: task.Patch{Ignore: new("*.mkv")}})
 		meshtest.WantCode(t, err, problem.CodeUsage)
 		if a.MustExport() != before {
 			t.Error("a refused request has changed some copies")

@@ -72,7 +72,7 @@ func TestRetention_KeepsOldestWhileSlotsAreUnused(t *testing.T) {
 func TestEditTask_CountsSnapshotsToDelete(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		a.EditEachMinute(1, 5)
-		req := control.EditTask{Task: task, Set: []byte(`{"keep_source":1,"keep_target":"1"}`), Dry: control.Dry{DryRun: true}}
+		req := control.EditTask{Task: task, Set: []byte(`{"keep_source":1,"keep_target":"1"}`), DryRun: true}
 		if got := say.Pruning(*a.Edit(req).History.Pruning()); !strings.Contains(got, "1 snapshot on the source and 5 snapshots on the target") {
 			f.T.Error(got)
 		}
@@ -95,7 +95,7 @@ func TestDeleteSnapshots_BeforeKeepsProtectedOnes(t *testing.T) {
 		a.EditEachMinute(1, 1)
 		b.Pin("photos@nas-a", 0)
 		a.EditEachMinute(2, 4)
-		req := control.DeleteSnapshots{Share: "photos@nas-a", Before: "1 minute ago", Dry: control.Dry{DryRun: true}}
+		req := control.DeleteSnapshots{Share: "photos@nas-a", Before: "1 minute ago", DryRun: true}
 		for _, want := range []string{"- 1 2 3 4", "1 3 4"} {
 			_, err := b.DeleteSnapshots(b.Ctx(), req)
 			b.Check(err)

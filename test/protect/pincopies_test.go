@@ -50,7 +50,7 @@ func TestPin_WithCopiesCoversOwnDisksUntilUnpinned(t *testing.T) {
 			t.Errorf("the result is %+v", change)
 		}
 		wantLatestPinnedIn(r.A, "tank", "usb1")
-		pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true, PinTerms: control.PinTerms{ForSeconds: 3600}})
+		pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true, ForSeconds: 3600})
 		unpinLatest(r.A)
 		wantLatestPinnedIn(r.A)
 

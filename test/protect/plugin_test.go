@@ -100,7 +100,7 @@ func TestProtect_LeavesAnUnknownVaultAloneAndAddsAnother(t *testing.T) {
 		if again := protectToDisk(a, toDisk(disk.Path)); !again.Unchanged {
 			a.T.Errorf("repeating the command gives %+v", again)
 		}
-		open := control.AddVault{Location: disk.Path, Key: old.Sheet.Key, MustExist: true, Dry: control.Dry{DryRun: true}}
+		open := control.AddVault{Location: disk.Path, Key: old.Sheet.Key, MustExist: true, DryRun: true}
 		if _, err := a.AddVault(a.Ctx(), open); err == nil || len(problem.AsError(err).Hints) != 2 {
 			a.T.Errorf("a recovery from the disk gives %v, want a hint for each vault", err)
 		}
@@ -208,7 +208,7 @@ func TestForgetPool_EndsTheWaitForAVisitingDisk(t *testing.T) {
 
 		a.USB.Unmount(fs.ErrNotExist)
 		time.Sleep(time.Minute)
-		forget(control.ForgetPool{Pool: "guest", Dry: control.Dry{DryRun: true}})
+		forget(control.ForgetPool{Pool: "guest", DryRun: true})
 		a.WantSyncFailure("guest")
 		if hints := a.ConditionsOf("pool.gone")[0].Hints; !strings.HasSuffix(hints[len(hints)-1].String(), "pool forget guest") {
 			t.Errorf("the hints are %q", hints)

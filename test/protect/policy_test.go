@@ -66,7 +66,7 @@ func TestPolicy_EditsReachTasksAndDeleteNothing(t *testing.T) {
 		a.MustEditPolicy(control.SetPolicy{Enabled: new(false), Set: task.Patch{EverySeconds: new(int64(90))}})
 		a.WantTasks("")
 		a.MustEditPolicy(control.SetPolicy{Enabled: new(true)})
-		a.MustEditPolicy(control.SetPolicy{Exclude: []string{"ph*"}, Dry: control.Dry{DryRun: true}})
+		a.MustEditPolicy(control.SetPolicy{Exclude: []string{"ph*"}, DryRun: true})
 		a.WantTasks("photos-nas-b photos-nas-c")
 		a.MustEditPolicy(control.SetPolicy{Exclude: []string{"ph*"}})
 		a.WantTasks("")
@@ -87,7 +87,7 @@ func TestPolicy_EditCountsSnapshotsOfAllTasks(t *testing.T) {
 	meshtest.WithPolicy(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.EditEachMinute(1, 2)
 		change, err := a.EditPolicy(a.Ctx(), control.SetPolicy{
-			Name: "everything", Set: task.Patch{KeepSource: new(int64(1)), KeepTarget: new("1")}, Dry: control.Dry{DryRun: true},
+			Name: "everything", Set: task.Patch{KeepSource: new(int64(1)), KeepTarget: new("1")}, DryRun: true,
 		})
 		a.Check(err)
 		// Both tasks hold the same snapshot on the source.

@@ -33,7 +33,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		a.WantState(task, control.State(copystate.Unknown), "unavailable") // the old disk may come back
 		b.WantWarning(control.Degraded, "pool tank is not mounted: another file system is at /fake/tank")
 
-		plan, err := b.AdoptPool(b.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
+		plan, err := b.AdoptPool(b.Ctx(), control.AdoptPool{Pool: "tank", DryRun: true})
 		if err != nil || plan.Plan == nil || plan.Plan.Would.String() != "use the disk at /fake/tank as pool tank" {
 			t.Errorf("plan is %+v, %v", plan.Plan, err)
 		}
@@ -72,7 +72,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		a.Start()
 		time.Sleep(20 * time.Second)
 		restore := "sudo btrmesh restore " + tasks[0] + " --as 'my photos'"
-		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
+		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", DryRun: true})
 		if err != nil ||
 			!slices.ContainsFunc(plan.Plan.Facts, func(fact control.Fact) bool {
 				return strings.HasSuffix(fact.Text.String(), restore)
@@ -133,7 +133,7 @@ func TestAdoptPool_SuggestsOneRestoreForAShareWithItsParts(t *testing.T) {
 		a.Volume = meshtest.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)
-		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
+		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", DryRun: true})
 		a.Check(err)
 		_, err = a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"})
 		a.Check(err)
@@ -195,7 +195,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.WantState(added, control.StateOK, "")
 		_, err := a.AddTask(a.Ctx(), control.AddTask{
-			Share: "films", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Share: "films", To: "nas-b", Pool: "tank", EverySeconds: 60,
 		})
 		if no, ok := errors.AsType[*problem.Error](err); !ok ||
 			!slices.ContainsFunc(phrase.Strings(no.Facts), func(s string) bool { return strings.Contains(s, "usb") }) {
@@ -203,7 +203,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 		}
 		b.NewShare("mail", map[string]string{"one": "1"})
 		_, err = b.AddTask(b.Ctx(), control.AddTask{
-			Share: "mail", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Share: "mail", To: "nas-a", Pool: "usb", EverySeconds: 60,
 		})
 		meshtest.WantCode(f.T, err, problem.CodePoolAbsent)
 		a.USB.Fake.Heal()

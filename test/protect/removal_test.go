@@ -211,9 +211,8 @@ func TestRemovePlace_SettingsReturnWithIt(t *testing.T) {
 		a.WantApplied(control.Apply{TOML: a.MustExport()}, 0)
 
 		want.EverySeconds = 600
-		preview, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{
-			To: []string{disk}, Set: every(600).Set, Dry: control.Dry{DryRun: true},
-		}})
+		preview, err := a.Protect(a.Ctx(), control.Protect{
+			To: []string{disk}, Set: every(600).Set, DryRun: true})
 		a.Check(err)
 		done := a.MustProtect(every(600, disk))
 		if got := a.Shown("docs-usb1").TaskSettings; got != want || preview.Policy.TaskSettings != want || len(done.Policy.Exceptions) > 0 {

@@ -168,7 +168,7 @@ func TestSpace_ForecastsFromSamplesThatSurviveARestart(t *testing.T) {
 
 func wantLosses(m *meshtest.Member, want ...string) {
 	m.T.Helper()
-	plan, err := m.Purge(m.Ctx(), control.Purge{Dry: control.Dry{DryRun: true}})
+	plan, err := m.Purge(m.Ctx(), control.Purge{DryRun: true})
 	m.Check(err)
 	var kinds []string
 	for _, loss := range plan.Losses {

@@ -59,7 +59,7 @@ func TestAddTask_SameShareNameInTwoPools(t *testing.T) {
 		meshtest.WantCode(t, err, problem.CodeAmbiguous)
 		for share, want := range map[string]string{"tank:photos": "", "old disk:photos": "photos-nas-b-2"} {
 			added, err := a.AddTask(a.Ctx(), control.AddTask{
-				Share: share, To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+				Share: share, To: "nas-b", Pool: "tank", EverySeconds: 60,
 			})
 			if want == "" {
 				meshtest.WantCode(t, err, problem.CodeTaskExists)
@@ -104,7 +104,7 @@ func TestArchiveTask_HidesItAndBlocksNothing(t *testing.T) {
 				f.T.Errorf("%s shows %+v", m.Name, st)
 			}
 		}
-		a.AddWith(control.AddTask{Share: "photos", To: "nas-b:tank", Name: task, TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		a.AddWith(control.AddTask{Share: "photos", To: "nas-b:tank", Name: task, EverySeconds: 60})
 		time.Sleep(10 * time.Second)
 		a.WantLastRun(task, "incremental", 2)
 		a.WantLastRun(task+"-archived", "full", 1)
@@ -132,7 +132,7 @@ func TestAddTask_DryRunWritesNothing(t *testing.T) {
 		meshtest.SmallShare(a)
 		owner := a.Volume.Owner
 		change, err := a.AddTask(a.Ctx(), control.AddTask{
-			Share: "photos", To: "nas-b", TaskSettings: control.TaskSettings{EverySeconds: 60}, Dry: control.Dry{DryRun: true},
+			Share: "photos", To: "nas-b", EverySeconds: 60, DryRun: true,
 		})
 		a.Check(err)
 		if taken := a.Fake.Calls(btrfstest.OpSnapshot); taken > 0 || a.Volume.Owner != owner || change.Plan.Task.EstimateBytes == nil {

@@ -8,7 +8,6 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
-	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -159,7 +158,7 @@ func TestRetention_CountsDaysInTheZoneOfTheSource(t *testing.T) {
 		meshtest.PairNodes(a, b)
 		meshtest.SmallShare(a)
 		a.AddWith(control.AddTask{
-			Share: "photos", To: b.Name, TaskSettings: task.Settings{EverySeconds: 60, KeepTarget: "last=1,daily=2"},
+			Share: "photos", To: b.Name, EverySeconds: 60, KeepTarget: "last=1,daily=2",
 		})
 		start := time.Now().UTC().Truncate(24 * time.Hour)
 		for i, hour := range []int{23, 26, 33} { // 15:00, 18:00 and, the next day, 01:00 on the source
@@ -195,7 +194,7 @@ func TestWrongClock_OldReportAllowsNoDeletion(t *testing.T) {
 			meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 				b.SetClock(meshtest.TenYears)
 				meshtest.DisableTask(a, task)
-				request := control.DeleteReplica{Replica: "photos@nas-a", Dry: control.Dry{DryRun: true}}
+				request := control.DeleteReplica{Replica: "photos@nas-a", DryRun: true}
 				_, err := b.DeleteReplica(b.Ctx(), request)
 				b.Check(err)
 				a.Halt()

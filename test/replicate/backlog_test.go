@@ -88,7 +88,7 @@ func TestLocalOnly_KeepsHistoryButIsNeverSafe(t *testing.T) {
 		a := f.Nodes[0]
 		meshtest.SmallShare(a)
 		task := a.AddWith(control.AddTask{
-			Share: "photos", LocalOnly: true, TaskSettings: control.TaskSettings{EverySeconds: 60, KeepSourcePolicy: "last=2,daily=7"},
+			Share: "photos", LocalOnly: true, EverySeconds: 60, KeepSourcePolicy: "last=2,daily=7",
 		})
 		time.Sleep(time.Second)
 		a.EditEachMinute(1, 5)

@@ -18,11 +18,11 @@ func TestLocalTarget_Replicates(t *testing.T) {
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		t := f.T
 		_, err := a.AddTask(a.Ctx(), control.AddTask{
-			Share: "photos", To: "nas-a", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Share: "photos", To: "nas-a", Pool: "tank", EverySeconds: 60,
 		})
 		meshtest.WantCode(t, err, problem.CodeSelfTarget)
 		task := a.AddWith(control.AddTask{
-			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Share: "photos", To: "nas-a", Pool: "usb", EverySeconds: 60,
 		})
 		time.Sleep(30 * time.Second)
 		a.Write("photos", map[string]string{"two": "2"})
@@ -41,7 +41,7 @@ func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		task := a.AddWith(control.AddTask{
-			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
+			Share: "photos", To: "nas-a", Pool: "usb", EverySeconds: 3600,
 		})
 		time.Sleep(10 * time.Second)
 		a.USB.Unmount(syscall.ENOENT)
@@ -57,7 +57,7 @@ func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
 func TestLocalTarget_RestoresSnapshot(t *testing.T) {
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		task := a.AddWith(control.AddTask{
-			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Share: "photos", To: "nas-a", Pool: "usb", EverySeconds: 60,
 		})
 		time.Sleep(30 * time.Second)
 		old := a.SnapshotsOf()[0].Name
@@ -75,7 +75,7 @@ func TestLocalTarget_SlowDiskIsPrunedAfterEachRun(t *testing.T) {
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		a.USB.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpFind, Every: true, Pause: time.Second})
 		a.AddWith(control.AddTask{
-			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60, KeepTarget: "last=1"},
+			Share: "photos", To: "nas-a", Pool: "usb", EverySeconds: 60, KeepTarget: "last=1",
 		})
 		time.Sleep(20 * time.Second)
 		a.Churn("photos", 4)
@@ -94,14 +94,14 @@ func TestLocalTarget_CopiesToReplacementDiskOnceAdopted(t *testing.T) {
 	meshtest.WithSecondPool(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		t := f.T
 		task := a.AddWith(control.AddTask{
-			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Share: "photos", To: "nas-a", Pool: "usb", EverySeconds: 60,
 		})
 		time.Sleep(10 * time.Second)
 		a.Halt()
 		a.USB = meshtest.NewVolume(f.NewFake("usb"))
 		a.Start()
 
-		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb", Dry: control.Dry{DryRun: true}})
+		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb", DryRun: true})
 		announced := control.Fact{Name: "task", Text: phrase.Sprintf("%s would send all data to it again", task)}
 		if err != nil || plan.Plan == nil || !slices.Contains(plan.Plan.Facts, announced) {
 			t.Errorf("plan is %+v, %v", plan.Plan, err)

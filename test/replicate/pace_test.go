@@ -28,7 +28,7 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 		b.Volume.Kept.Most.Store(1 << 20)
 		task := a.AddWith(control.AddTask{
 			Share: "photos", To: b.Name, Pool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "00:03-00:01"},
+			EverySeconds: 60, Window: "00:03-00:01",
 		})
 		time.Sleep(30 * time.Second)
 		a.WantState(task, control.StateSending, "")
@@ -92,7 +92,7 @@ func TestWindow_FollowsTimeZone(t *testing.T) {
 		a.NewShare("photos", map[string]string{"one": "1"})
 		task := a.AddWith(control.AddTask{
 			Share: "photos", To: b.Name, Pool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "12:00-13:00"},
+			EverySeconds: 60, Window: "12:00-13:00",
 		})
 		time.Sleep(time.Minute)
 		a.WantState(task, control.StatePaused, "until 12:00")
@@ -109,7 +109,7 @@ func TestWindow_RemovalStartsRun(t *testing.T) {
 		a.NewShare("photos", map[string]string{"one": "1"})
 		task := a.AddWith(control.AddTask{
 			Share: "photos", To: b.Name, Pool: "tank",
-			TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "22:00-06:00"},
+			EverySeconds: 60, Window: "22:00-06:00",
 		})
 		a.Edit(control.EditTask{Task: task, Set: json.RawMessage(`{"window": "12:00-13:00"}`)})
 		time.Sleep(3 * time.Second)
@@ -281,7 +281,7 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 			t.Errorf("the same again: %+v", again)
 		}
 		dry := a.Edit(control.EditTask{
-			Task: task, Set: json.RawMessage(`{"every_seconds": 60}`), Dry: control.Dry{DryRun: true},
+			Task: task, Set: json.RawMessage(`{"every_seconds": 60}`), DryRun: true,
 		})
 		if dry.Plan == nil || dry.Plan.Would.String() != "edit task photos-nas-b" || a.Shown(task).EverySeconds != 600 {
 			t.Errorf("dry run: %+v", dry)
@@ -309,10 +309,9 @@ func TestWindow_AppliesOutsideLimit(t *testing.T) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
 		a.NewShare("photos", map[string]string{"one": meshtest.Blob(1, 1<<20), "two": meshtest.Blob(2, 1<<20)})
-		task := a.AddWith(control.AddTask{Share: "photos", To: b.Name, Pool: "tank", TaskSettings: control.TaskSettings{
+		task := a.AddWith(control.AddTask{Share: "photos", To: b.Name, Pool: "tank",
 			EverySeconds:        3600,
-			LimitBytesPerSecond: 20 << 10, Window: "23:00-00:01", OutsideBytesPerSecond: 10 << 10,
-		}})
+			LimitBytesPerSecond: 20 << 10, Window: "23:00-00:01", OutsideBytesPerSecond: 10 << 10})
 		limit := func(want int64) {
 			t.Helper()
 			p := a.Shown(task).Progress

@@ -35,7 +35,7 @@ func TestRelative_WaitsForFirstCopyOfImage(t *testing.T) {
 		a.NewBigShare("image")
 		cloneShare(a, "image", "clone")
 		a.UntilRunning(a.AddWith(control.AddTask{
-			Share: "image", To: b.Name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 3600, LimitBytesPerSecond: 128 << 10},
+			Share: "image", To: b.Name, Pool: "tank", EverySeconds: 3600, LimitBytesPerSecond: 128 << 10,
 		}))
 		task := a.Add("clone", b, 3600)
 		time.Sleep(2 * time.Second)
@@ -86,7 +86,7 @@ func TestRelative_OutlivesRetentionDuringRun(t *testing.T) {
 		b.Check(err)
 		base := replica.Snapshots[0]
 		slow := a.AddWith(control.AddTask{
-			Share: "clone", To: b.Name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 3600, LimitBytesPerSecond: 64 << 10},
+			Share: "clone", To: b.Name, Pool: "tank", EverySeconds: 3600, LimitBytesPerSecond: 64 << 10,
 		})
 		a.UntilRunning(slow)
 		exists := func() (onSource, onTarget bool) {

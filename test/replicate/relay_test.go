@@ -139,7 +139,7 @@ func TestRelay_FromASecondPoolWorksBesideADirectTask(t *testing.T) {
 		a.Start()
 		meshtest.PairNodes(a, b)
 		meshtest.SmallShare(a)
-		a.AddWith(control.AddTask{Share: "photos", To: a.Name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		a.AddWith(control.AddTask{Share: "photos", To: a.Name, Pool: "usb", EverySeconds: 60})
 		a.Add("photos", b, 60)
 		a.WantSynced()
 		a.Add("photos@nas-a", b, 60)

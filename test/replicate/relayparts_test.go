@@ -84,7 +84,7 @@ func TestRelay_PartsFollowCommandsUntilTheOwnerChangesThem(t *testing.T) {
 func TestRelay_ScriptMayAddThePartsItself(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, _, b, c *meshtest.Member) {
 		b.Add("photos@nas-a", c, 60)
-		req := control.AddTask{Share: "photos/raw@nas-a", To: c.Name, Name: "raw", TaskSettings: control.TaskSettings{EverySeconds: 600}}
+		req := control.AddTask{Share: "photos/raw@nas-a", To: c.Name, Name: "raw", EverySeconds: 600}
 		_, err := b.AddTask(b.Ctx(), req)
 		b.Check(err)
 		b.Add("photos/raw/2026@nas-a", c, 60)

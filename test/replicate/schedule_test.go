@@ -11,7 +11,6 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/state"
-	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
 
@@ -224,11 +223,11 @@ func TestLag_TaskStaysLateWhileSending(t *testing.T) {
 func TestHistory_OtherSourceDoesNotResolveFailure(t *testing.T) {
 	now := time.Now()
 	failed := state.Run{
-		Record: task.Record{Task: "photos", Number: 1, Started: now}, Side: state.Receive, Peer: certs.ID{1},
+		Task: "photos", Number: 1, Started: now, Side: state.Receive, Peer: certs.ID{1},
 		State: state.Failed,
 	}
 	done := state.Run{
-		Record: task.Record{Task: "photos", Number: 2, Started: now.Add(time.Minute)}, Side: state.Receive,
+		Task: "photos", Number: 2, Started: now.Add(time.Minute), Side: state.Receive,
 		Peer: certs.ID{2}, State: state.Done,
 	}
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, _ *meshtest.Member, _ string) {

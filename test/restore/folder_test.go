@@ -45,7 +45,7 @@ func TestRollbackFolder_UndoKeepsWorkOutside(t *testing.T) {
 	for _, name := range []string{"photos/app", "photos"} {
 		t.Run(name, func(t *testing.T) {
 			withFolders(t, func(a, b *meshtest.Member, good string) {
-				plan := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos/app/"}, To: good, Dry: control.Dry{DryRun: true}})).Shares[0]
+				plan := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos/app/"}, To: good, DryRun: true})).Shares[0]
 				if plan.Folder != "app" || plan.Nested != 1 || plan.Files.Replaced != 2 || plan.Files.Removed != 1 || len(plan.Warnings) > 0 {
 					a.T.Errorf("the plan is %+v with %+v", plan, plan.Files)
 				}

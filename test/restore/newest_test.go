@@ -332,7 +332,7 @@ func TestRestore_NeverReturnsKnownDamageWithSuccess(t *testing.T) {
 		wantNewestFile(a, "photos/two", "", "2")
 
 		_, err = b.TryRestore(control.RestoreShare{
-			Share: "photos@nas-a", As: "copy", Tolerance: fileapi.Tolerance{SkipDamaged: true},
+			Share: "photos@nas-a", As: "copy", SkipDamaged: true,
 		})
 		meshtest.WantError(f.T, err, "restore_incomplete", "skipped: one")
 		b.WantFile("copy", "two", "2")

@@ -180,7 +180,7 @@ func TestFailover_WaitsOrWarnsDuringHandoverOfAPart(t *testing.T) {
 		err := <-begun
 		a.Check(err)
 		time.Sleep(time.Minute)
-		plan, err := b.TakeOver(control.TakeOver{Shares: []string{"photos"}, Dry: control.Dry{DryRun: true}})
+		plan, err := b.TakeOver(control.TakeOver{Shares: []string{"photos"}, DryRun: true})
 		if err != nil || plan.Shares[0].Snapshot != "" {
 			f.T.Errorf("the failover would not wait for the last changes: %+v, %v", plan.Shares, err)
 		}

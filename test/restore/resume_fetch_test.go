@@ -61,7 +61,7 @@ func TestFetch_ResumesFromAPool(t *testing.T) {
 		})
 		t.Run("here after "+pause.String(), func(t *testing.T) {
 			meshtest.WithSecondPool(t, func(_ *meshtest.Cluster, a *meshtest.Member) {
-				add := control.AddTask{Share: "photos", To: a.Name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}}
+				add := control.AddTask{Share: "photos", To: a.Name, Pool: "usb", EverySeconds: 3600}
 				wantResumedFromTarget(a, a.AddWith(add), pause)
 			})
 		})

@@ -32,7 +32,7 @@ func TestRollback_WorksInPlaceAndCanBeUndone(t *testing.T) {
 		good := meshtest.SpoilTree(a)
 		a.Write("photos", map[string]string{"unsent": "work"})
 
-		plan := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: good, Dry: control.Dry{DryRun: true}}))
+		plan := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: good, DryRun: true}))
 		if files := *plan.Shares[0].Files; files.Replaced != 2 || files.Removed != 1 {
 			a.T.Errorf("the plan counts %+v, want 2 replaced and 1 removed", files)
 		}

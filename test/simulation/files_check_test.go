@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/files/fileapi"
 	"btrmesh/mesh/core/control"
 )
 
@@ -78,7 +77,7 @@ func (f *filing) checkRetention() {
 func (f *filing) checkRestore() {
 	const restored = "restored"
 	name := f.pick(f.snapshotNames())
-	req := control.RestoreShare{Share: f.taskOf(filedShare), At: name, As: restored, Tolerance: fileapi.Tolerance{AllowMissing: true}}
+	req := control.RestoreShare{Share: f.taskOf(filedShare), At: name, As: restored, AllowMissing: true}
 	var result control.Operation
 	f.Check(f.RestoreShare(f.Ctx(), req, func(o control.Operation) error {
 		result = o

@@ -85,7 +85,7 @@ func newFiling(a *meshtest.Member, seed uint64) *filing {
 	f.write()
 	f.convert()
 	settings := task.Patch{EverySeconds: new(int64(86400)), KeepSource: new(int64(1)), KeepTarget: new(fmt.Sprint(keptSnapshots))}
-	_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{To: []string{"nas-a:usb"}, Set: settings}})
+	_, err := a.Protect(a.Ctx(), control.Protect{To: []string{"nas-a:usb"}, Set: settings})
 	a.Check(err)
 	f.sync()
 	f.checkRetention()

@@ -269,7 +269,7 @@ func (s *simulation) addOne() {
 		s.granted[w] = append(s.granted[w], span{begin: time.Now()})
 	}
 	_, more := source.AddTask(source.Ctx(), control.AddTask{
-		Share: share, To: target.ID(), Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		Share: share, To: target.ID(), Pool: "tank", EverySeconds: 60,
 	})
 	s.note("%s sends %s to %s: %v, %v", source.Name, share, target.Name, err, more)
 }

@@ -41,7 +41,7 @@ func driveEdits(t *testing.T, config ownersim.Config) {
 		source.USB.Unmount(fs.ErrNotExist)
 		source.Restart()
 		ownersim.Run(f.T, config,
-			&browsedAppliance{simulatedAppliance: simulatedAppliance{m: source}}, &simulatedAppliance{m: f.Nodes[1]}, &simulatedAppliance{m: f.Nodes[2]})
+			&browsedAppliance{m: source}, &simulatedAppliance{m: f.Nodes[1]}, &simulatedAppliance{m: f.Nodes[2]})
 	})
 }
 

@@ -150,7 +150,7 @@ func (o *owners) addTask() {
 	if _, replica, ok := o.replica(); ok && o.random.IntN(3) == 0 {
 		what = replica
 	}
-	add := control.AddTask{Share: what, To: to.Name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}}
+	add := control.AddTask{Share: what, To: to.Name, Pool: "tank", EverySeconds: 60}
 	if m == to && m.USB != nil {
 		add.Pool = "usb"
 	}

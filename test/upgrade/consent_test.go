@@ -71,7 +71,7 @@ func TestUpgrade_DoesNotWidenAGrant(t *testing.T) {
 		t.Run(origin, func(t *testing.T) {
 			meshtest.WithStranger(t, func(_ *meshtest.Cluster, a, b, _ *meshtest.Member) {
 				add := func(share string) error {
-					_, err := a.AddTask(a.Ctx(), control.AddTask{Share: share, To: b.Name, TaskSettings: control.TaskSettings{EverySeconds: 60}})
+					_, err := a.AddTask(a.Ctx(), control.AddTask{Share: share, To: b.Name, EverySeconds: 60})
 					return err
 				}
 				firstStart := map[string]time.Time{"nested": time.Now()}

@@ -67,7 +67,7 @@ func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 		wantOtherTip(a, "restore", last.Warning, drill, vault)
 		a.WantFile("copy", "one", "work")
 
-		promoted, err := b.TakeOver(control.TakeOver{Shares: []string{"photos@nas-a"}, Dry: control.Dry{DryRun: true}})
+		promoted, err := b.TakeOver(control.TakeOver{Shares: []string{"photos@nas-a"}, DryRun: true})
 		b.Check(err)
 		wantOtherTip(b, "failover", promoted.Shares[0].Warnings, drill, vault)
 		restored, err := a.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "drill"})
@@ -75,7 +75,7 @@ func TestDrill_RestoresReturnTheWorkAndNameTheOtherTip(t *testing.T) {
 		wantOtherTip(a, "restore", restored.Warning, work, "nas-b:tank")
 
 		for _, dry := range []bool{true, false} {
-			done := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: "latest", Dry: control.Dry{DryRun: dry}}))
+			done := a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: "latest", DryRun: dry}))
 			wantOtherTip(a, "rollback", done.Shares[0].Warnings, drill, vault)
 		}
 		a.WantFile("photos", "one", "work")
@@ -100,7 +100,7 @@ func TestDrill_FailoverNamesTheOtherTip(t *testing.T) {
 		time.Sleep(time.Minute)
 		for _, dry := range []bool{true, false} {
 			var last control.ShareOperation
-			b.Check(b.Failover(b.Ctx(), control.TakeOver{All: true, From: a.Name, Dry: control.Dry{DryRun: dry}}, meshtest.LastOf(&last)))
+			b.Check(b.Failover(b.Ctx(), control.TakeOver{All: true, From: a.Name, DryRun: dry}, meshtest.LastOf(&last)))
 			wantOtherTip(b, "failover", b.Succeeds(last).Shares[0].Warnings, drill, "usb")
 		}
 		b.WantFile("photos", "one", "work")

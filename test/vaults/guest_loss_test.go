@@ -96,7 +96,7 @@ func TestGuest_OwnHintFillsTheHostsNewDisk(t *testing.T) {
 		if err == nil || !slices.ContainsFunc(problem.AsError(err).Hints.Strings(), func(h string) bool { return strings.HasSuffix(h, hint) }) {
 			f.T.Errorf("the code under another name gives %+v", problem.AsError(err))
 		}
-		_, err = f.A.AddVault(f.A.Ctx(), control.AddVault{Name: "friend", Location: f.sheet.Location, Dry: control.Dry{DryRun: true}})
+		_, err = f.A.AddVault(f.A.Ctx(), control.AddVault{Name: "friend", Location: f.sheet.Location, DryRun: true})
 		f.A.Check(err)
 		wantHint(f.A, hint)
 		_, err = f.addAgain("friend", f.sheet.Location, "")

@@ -35,7 +35,7 @@ func withFriend(t *testing.T, quota int64, test func(*friends)) {
 		f.code = hosted.Code
 		h.A.NewShare("photos", map[string]string{"one": "good"})
 		h.A.NewShare("photos/raw", map[string]string{"two": "good"})
-		add := control.AddVault{Name: "friend", Location: hosted.Code, At: hosted.Gateways[0], Dry: control.Dry{DryRun: true}}
+		add := control.AddVault{Name: "friend", Location: hosted.Code, At: hosted.Gateways[0], DryRun: true}
 		_, err := h.A.AddVault(h.A.Ctx(), add)
 		h.A.Check(err)
 		add.DryRun = false

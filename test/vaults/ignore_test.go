@@ -114,7 +114,7 @@ func TestIgnore_PreviewSaysThatOlderCopiesExpire(t *testing.T) {
 	meshtest.WithVault(t, func(a, _ *meshtest.Member, _ meshtest.Vault) {
 		a.WantSynced()
 		for pattern, want := range map[string]bool{"one": true, "absent": false} {
-			would, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Set: task.Patch{Ignore: &pattern}, Dry: control.Dry{DryRun: true}})
+			would, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Set: task.Patch{Ignore: &pattern}, DryRun: true})
 			a.Check(err)
 			if phrase.Join(would.Caveats, "\n").Mentions("expire") != want {
 				t.Errorf("the preview of %s warns %q", pattern, would.Caveats)
@@ -129,7 +129,7 @@ func TestIgnore_CopyThatLacksAPartIsNotEmpty(t *testing.T) {
 		_, err := a.EditPolicy(a.Ctx(), control.SetPolicy{Name: "usb", Shares: []string{"photos"}})
 		a.Check(err)
 		a.NewShare("homes", map[string]string{"junk": "ignored"})
-		a.AddWith(control.AddTask{Share: "homes", To: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600, Ignore: "junk"}})
+		a.AddWith(control.AddTask{Share: "homes", To: "usb", EverySeconds: 3600, Ignore: "junk"})
 		time.Sleep(2 * time.Minute)
 		a.WantShare("homes", "no_copy", 0)
 		a.NewShare("homes/ann", map[string]string{"letter": "good"})

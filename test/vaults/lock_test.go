@@ -43,7 +43,7 @@ func TestVault_UnlockLetsARecoveryStartAtOnce(t *testing.T) {
 		expiry := dieDuringPrune(a, v)
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 		must(a.T, err)
-		would, err := spare.UnlockVault(spare.Ctx(), control.UnlockVault{Vault: "usb", Dry: control.Dry{DryRun: true}})
+		would, err := spare.UnlockVault(spare.Ctx(), control.UnlockVault{Vault: "usb", DryRun: true})
 		if err != nil || !strings.Contains(would.Plan.Would.String(), `the lock of "nas-a"`) {
 			a.T.Fatalf("the dry run returned %+v, %v", would.Plan, err)
 		}

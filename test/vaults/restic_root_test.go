@@ -290,7 +290,7 @@ func TestRestic_RepairedSnapshotHasTheOtherFiles(t *testing.T) {
 func TestRestic_CopyToItsOwnRepository(t *testing.T) {
 	withRestic(t, func(a, spare *meshtest.Member, u *resticUser) {
 		a.Halt()
-		other := &resticUser{t: a.T, Vault: meshtest.Vault{Dir: a.T.TempDir(), Key: "correct horse"}}
+		other := &resticUser{t: a.T, Dir: a.T.TempDir(), Key: "correct horse"}
 		other.run("init --repository-version 1")
 		other.run("copy --from-repo", u.Dir, "--from-password-file", u.fileWith(u.Key))
 		_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: other.Dir, Key: other.Key, MustExist: true})

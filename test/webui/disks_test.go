@@ -33,7 +33,7 @@ func TestWeb_ForgetAVisitingDisk(t *testing.T) {
 		r.A.Check(err)
 		r.PlugIn(r.Usb2)
 		r.A.Check(r.Usb2.Fake.CreateShare("films"))
-		_, err = r.A.Protect(r.A.Ctx(), control.Protect{SetPolicy: control.SetPolicy{Shares: []string{"usb2:*"}}})
+		_, err = r.A.Protect(r.A.Ctx(), control.Protect{Shares: []string{"usb2:*"}})
 		r.A.Check(err)
 		r.A.WantSynced("films")
 		r.Usb2.Unmount(fs.ErrNotExist)

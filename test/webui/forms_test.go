@@ -18,7 +18,7 @@ func TestWeb_ProtectStoresWhatItShows(t *testing.T) {
 		a.NewShare("music", nil)
 		a.NewShare("films", nil)
 		set := task.Patch{EverySeconds: new(int64(3600)), VerifyEverySeconds: new(int64), LimitBytesPerSecond: new(int64(1 << 20))}
-		first, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{Set: set}, Names: []string{"music"}})
+		first, err := a.Protect(a.Ctx(), control.Protect{Set: set, Names: []string{"music"}})
 		if err != nil {
 			f.T.Fatal(err)
 		}
@@ -108,9 +108,9 @@ func TestWeb_RestoreSelectedNamesItsRestorePoint(t *testing.T) {
 
 func TestWeb_ArchivesAllTasksOfAShare(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, _ *meshtest.Member, first string) {
-		add := control.AddTask{Share: "photos", Name: "second"}
-		add.LocalOnly = true
-		add.EverySeconds = 3600
+		add := control.AddTask{Share: "photos", Name: "second",
+			LocalOnly:    true,
+			EverySeconds: 3600}
 		_, err := a.AddTask(a.Ctx(), add)
 		a.Check(err)
 		time.Sleep(time.Minute)

@@ -287,7 +287,7 @@ func TestWeb_EscapesShareNames(t *testing.T) {
 		a.NewShare(evil, map[string]string{"one": "1"})
 		_, err := a.AddTask(a.Ctx(), control.AddTask{
 			Share: "tank:" + evil, To: "nas-b", Pool: "tank", Name: "evil",
-			TaskSettings: control.TaskSettings{EverySeconds: 60},
+			EverySeconds: 60,
 		})
 		if err != nil {
 			f.T.Fatal(err)

@@ -84,12 +84,12 @@ func TestWeb_ReplaceTargetNamesItsLastingEffects(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.Grant(a)
 		meshtest.SmallShare(a)
-		_, err := a.Protect(a.Ctx(), control.Protect{SetPolicy: control.SetPolicy{To: []string{"nas-b"}}})
+		_, err := a.Protect(a.Ctx(), control.Protect{To: []string{"nas-b"}})
 		a.Check(err)
 		time.Sleep(5 * time.Second)
 
 		const guide = "/places/nas-b/replace"
-		would, err := a.Drain(a.Ctx(), control.DrainAppliance{Appliance: "nas-b", To: "nas-c", Dry: control.Dry{DryRun: true}})
+		would, err := a.Drain(a.Ctx(), control.DrainAppliance{Appliance: "nas-b", To: "nas-c", DryRun: true})
 		a.Check(err)
 		page := a.Browse()
 		for _, effect := range []string{"all policies may then put copies on nas-c", "nas-c replaces nas-b in everything"} {

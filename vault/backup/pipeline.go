@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"btrmesh/btrfs/filetree"
 	"btrmesh/vault/format"
 	"btrmesh/vault/tree"
 )
@@ -101,7 +100,7 @@ func (p *pipeline) buffer(ctx context.Context, size int64) ([]byte, error) {
 
 // saveBlob appends a blob to a file. It takes ownership of data, which must come from buffer.
 func (p *pipeline) saveBlob(ctx context.Context, file *content, offset int64, data []byte) error {
-	span := file.add(tree.Span{Extent: filetree.Extent{Offset: offset, Length: int64(len(data))}})
+	span := file.add(tree.Span{Offset: offset, Length: int64(len(data))})
 	file.pending.Add(1)
 	p.blobs <- blobJob{data: data, span: span, file: file} // the savers drain the queue even after an error
 	return context.Cause(ctx)

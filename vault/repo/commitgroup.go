@@ -139,7 +139,7 @@ func mergeChanges(changes []*change) []*outgoingPack {
 		}
 		seen[e.Blob()] = true
 		if open[e.Type] == nil || !open[e.Type].fits(1, e.PackedSize()) {
-			open[e.Type] = &outgoingPack{packer: packer{kind: e.Type}}
+			open[e.Type] = &outgoingPack{kind: e.Type}
 			merged = append(merged, open[e.Type])
 		}
 		open[e.Type].add(e, sealed)

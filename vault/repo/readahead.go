@@ -127,7 +127,7 @@ func (s *Reader) locateAll(ids []format.ID) ([]slot, error) {
 		if err != nil {
 			return nil, err
 		}
-		slots[i] = slot{location: location{Entry: format.Entry{Type: format.DataBlob, ID: id}}, position: position}
+		slots[i] = slot{Type: format.DataBlob, ID: id, position: position}
 		if len(copies) > 0 && max(copies[0].PlaintextSize(), int(copies[0].Length)) <= maxReadAheadBlob {
 			slots[i].location = copies[0]
 			position += int64(copies[0].Length)

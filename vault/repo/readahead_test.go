@@ -123,7 +123,7 @@ func TestPlanDownloads_FitsTheRing(t *testing.T) {
 		var position int64
 		for i := range slots {
 			e := format.Entry{ID: format.ID{byte(i), byte(i >> 8)}, Offset: random.Uint32N(packSize), Length: 1 + random.Uint32N(maxReadAheadBlob>>(i%12))}
-			slots[i] = slot{location: location{Entry: e, pack: format.ID{1, byte(random.IntN(30))}}, position: position}
+			slots[i] = slot{Entry: e, pack: format.ID{1, byte(random.IntN(30))}, position: position}
 			position += int64(e.Length)
 		}
 		planned := 0
@@ -146,7 +146,7 @@ func TestLittleTraffic_ReadsTheSmallestGaps(t *testing.T) {
 	var slots []slot
 	add := func(pack byte, offset, length uint32) {
 		e := format.Entry{ID: format.ID{byte(len(slots))}, Offset: offset, Length: length}
-		slots = append(slots, slot{location: location{Entry: e, pack: format.ID{pack}}})
+		slots = append(slots, slot{Entry: e, pack: format.ID{pack}})
 	}
 	add(1, 0, 5<<20)
 	for i := range uint32(50) {

@@ -23,9 +23,9 @@ func Count(ctx context.Context, before, after *Tree) (btrfs.Changes, error) {
 // CountExcept is like Count, but passes over some directories of before; see [btrfs.CountRequest.Moved].
 func CountExcept(ctx context.Context, before, after *Tree, moved *btrfs.Directories) (btrfs.Changes, error) {
 	c := counter{
-		moved:      moved,
-		comparison: comparison{before: before, after: after, skipsEqual: true},
-		bySubtree:  map[format.ID]*directoryAt{}, byInode: map[inodeID]*directoryAt{},
+		moved:  moved,
+		before: before, after: after, skipsEqual: true,
+		bySubtree: map[format.ID]*directoryAt{}, byInode: map[inodeID]*directoryAt{},
 		files: fileChanges{index: after.blobs},
 	}
 	var oldRoot *Node

@@ -114,8 +114,8 @@ func (n *Node) check() error {
 		return err
 	}
 	e := filetree.Entry{
-		Metadata: filetree.Metadata{Mode: n.Mode, UID: n.UID, GID: n.GID, Size: n.Size, Modified: n.Modified, Target: n.Target},
-		Path:     n.Name, Xattrs: n.Xattrs,
+		Mode: n.Mode, UID: n.UID, GID: n.GID, Size: n.Size, Modified: n.Modified, Target: n.Target,
+		Path: n.Name, Xattrs: n.Xattrs,
 	}
 	if err := e.Check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)

@@ -63,7 +63,7 @@ func (n *Node) spans(sizes []uint32) ([]Span, error) {
 	var offset int64
 	holes := n.Holes
 	for i, id := range n.Content {
-		span := Span{Extent: filetree.Extent{Offset: offset, Length: int64(sizes[i])}, Blob: id}
+		span := Span{Offset: offset, Length: int64(sizes[i]), Blob: id}
 		offset = span.end()
 		if len(holes) == 0 || span.end() <= holes[0].Offset {
 			spans = append(spans, span)

@@ -45,11 +45,11 @@ func (t *Tree) WriteStream(ctx context.Context, w io.Writer, head StreamHead) er
 // generateStream writes all metadata, and the file data from about head.From on.
 func (t *Tree) generateStream(ctx context.Context, w io.Writer, head StreamHead) error {
 	s := streamer{
-		comparison: comparison{before: head.Base, after: t},
-		out:        commandWriter{out: w, encoder: sendstream.NewEncoder(streamVersion)},
-		queue:      queue{blobs: t.blobs},
-		names:      firstNames{},
-		head:       head,
+		before: head.Base, after: t,
+		out:   commandWriter{out: w, encoder: sendstream.NewEncoder(streamVersion)},
+		queue: queue{blobs: t.blobs},
+		names: firstNames{},
+		head:  head,
 	}
 	if err := s.queue.finish(ctx, s.root(ctx, head)); err != nil {
 		return err

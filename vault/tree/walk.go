@@ -25,7 +25,7 @@ func (t *Tree) WalkChanged(ctx context.Context, previous *Tree, r filetree.Range
 	if err != nil || now == nil {
 		return err
 	}
-	w := walker{comparison: comparison{before: previous, after: t, skipsEqual: true}, selection: r, visit: visit}
+	w := walker{before: previous, after: t, skipsEqual: true, selection: r, visit: visit}
 	if err := w.walk(ctx, place{path: r.Dir}, old, now); !errors.Is(err, fs.SkipAll) {
 		return err
 	}

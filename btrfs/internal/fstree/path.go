@@ -89,7 +89,7 @@ func (t Tree) NumbersByName(dir FullInode) (map[string]uint64, error) {
 // EntryInode returns the inode that a directory entry refers to. It has only a number for a stub.
 func (t Tree) EntryInode(number uint64) (FullInode, error) {
 	if number == 0 || number == SubvolumeEntry {
-		return FullInode{FileInode: FileInode{Number: number}}, nil
+		return FullInode{Number: number}, nil
 	}
 	return t.NeedInode(number)
 }
@@ -124,7 +124,7 @@ func (t Tree) ResolveFrom(dir uint64, parts []string) ([]FullInode, error) {
 			return found, err
 		}
 		if number == SubvolumeEntry {
-			return append(found, FullInode{FileInode: FileInode{Number: number}}), nil
+			return append(found, FullInode{Number: number}), nil
 		}
 		next, err := t.NeedInode(number)
 		if err != nil {

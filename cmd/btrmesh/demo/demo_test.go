@@ -209,11 +209,11 @@ func TestDemo_ReportsCause(t *testing.T) {
 
 func TestNewestOK_RequiresBothSides(t *testing.T) {
 	ok := []control.Run{
-		{Record: control.Record{Number: 3}, Result: control.ResultUnchanged},
-		{Record: control.Record{Number: 2}, Result: control.ResultOK},
-		{Record: control.Record{Number: 1}, Result: control.ResultOK},
+		{Number: 3, Result: control.ResultUnchanged},
+		{Number: 2, Result: control.ResultOK},
+		{Number: 1, Result: control.ResultOK},
 	}
-	run, err := newestOK(ok, []control.Run{{Record: control.Record{Number: 2}, Result: control.ResultOK}})
+	run, err := newestOK(ok, []control.Run{{Number: 2, Result: control.ResultOK}})
 	if err != nil || run.Number != 2 {
 		t.Errorf("got run %d (%v)", run.Number, err)
 	}
@@ -221,12 +221,12 @@ func TestNewestOK_RequiresBothSides(t *testing.T) {
 		sent     []control.Run
 		received []control.Run
 	}{
-		"not at the target":    {ok, []control.Run{{Record: control.Record{Number: 1}, Result: control.ResultOK}}},
-		"failed at the target": {ok, []control.Run{{Record: control.Record{Number: 2}, Result: control.ResultFailed}}},
+		"not at the target":    {ok, []control.Run{{Number: 1, Result: control.ResultOK}}},
+		"failed at the target": {ok, []control.Run{{Number: 2, Result: control.ResultFailed}}},
 		"nothing was sent":     {ok[:1], nil},
 		"an earlier failure": {
 			append(slices.Clone(ok), control.Run{Result: control.ResultFailed}),
-			[]control.Run{{Record: control.Record{Number: 2}, Result: control.ResultOK}},
+			[]control.Run{{Number: 2, Result: control.ResultOK}},
 		},
 	} {
 		if _, err := newestOK(c.sent, c.received); err == nil {

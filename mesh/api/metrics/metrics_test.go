@@ -14,7 +14,6 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/copystate"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 func status(context.Context, control.StatusRequest) (control.Status, error) {
@@ -27,8 +26,8 @@ func status(context.Context, control.StatusRequest) (control.Status, error) {
 		},
 		Send: []control.Task{{
 			Name: "photos-nas-b", Share: "photos", Target: "nas-b", Enabled: true, LagSeconds: &lag,
-			TaskSettings: control.TaskSettings{EverySeconds: 300},
-			Last:         &control.Run{Result: control.ResultOK, Record: control.Record{Ended: time.Unix(1000, 0)}},
+			EverySeconds: 300,
+			Last:         &control.Run{Result: control.ResultOK, Ended: time.Unix(1000, 0)},
 		}},
 		Receive: []control.Replica{
 			{
@@ -63,15 +62,13 @@ func TestMetrics_MatchStatus(t *testing.T) {
 	first := text(t, m)
 	end := time.Now()
 	run := state.Run{
-		Record: task.Record{
-			Task: "photos-nas-b", Started: end.Add(-time.Second), Ended: end, StreamBytes: 30, DataBytes: 10,
-			ResumedBytes: 1,
-		}, Side: state.Send, Kind: state.Full, State: state.Done,
+		Task: "photos-nas-b", Started: end.Add(-time.Second), Ended: end, StreamBytes: 30, DataBytes: 10,
+		ResumedBytes: 1, Side: state.Send, Kind: state.Full, State: state.Done,
 	}
 	m.Ended(run, "nas-b")
 	run.State, run.Code = state.Failed, "no_space"
 	m.Ended(run, "nas-b")
-	m.Ended(state.Run{Record: task.Record{Share: "music", StreamBytes: 5}, Side: state.Receive, State: state.Done}, "nas-b")
+	m.Ended(state.Run{Share: "music", StreamBytes: 5, Side: state.Receive, State: state.Done}, "nas-b")
 	m.Ended(state.Run{Side: state.Send, State: state.Sending}, "nas-b") // still running
 	second := text(t, m)
 	for want, in := range map[string]string{
@@ -108,7 +105,7 @@ func TestMetrics_MatchStatus(t *testing.T) {
 
 func TestAssets_UseExistingMetrics(t *testing.T) {
 	m := metrics.New(status)
-	m.Ended(state.Run{Record: task.Record{Task: "t"}, Side: state.Send, State: state.Done}, "nas-b")
+	m.Ended(state.Run{Task: "t", Side: state.Send, State: state.Done}, "nas-b")
 	shown := text(t, m)
 	for _, file := range []string{"alerts.yml", "grafana.json"} {
 		used, err := os.ReadFile("../../../cmd/btrmesh/assets/" + file)
@@ -128,7 +125,7 @@ func TestMetrics_InvalidUTF8ShareName(t *testing.T) {
 	m := metrics.New(func(context.Context, control.StatusRequest) (control.Status, error) {
 		return control.Status{Send: []control.Task{{Name: "t", Share: odd, Target: "nas-b"}}}, nil
 	})
-	m.Ended(state.Run{Record: task.Record{Share: odd}, Side: state.Receive, State: state.Done}, "nas-b")
+	m.Ended(state.Run{Share: odd, Side: state.Receive, State: state.Done}, "nas-b")
 	if shown := text(t, m); !strings.Contains(shown, "share=\"caf\uFFFD\"") {
 		t.Error(shown)
 	}

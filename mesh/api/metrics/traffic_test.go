@@ -6,12 +6,11 @@ import (
 
 	"btrmesh/mesh/api/metrics"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 func TestMetrics_CountsBytesDuringRun(t *testing.T) {
 	m := metrics.New(status)
-	run := state.Run{Record: task.Record{Task: "t", StreamBytes: 30}, Side: state.Send, State: state.Sending}
+	run := state.Run{Task: "t", StreamBytes: 30, Side: state.Send, State: state.Sending}
 	m.Active = func() []metrics.ActiveRun { return []metrics.ActiveRun{{Run: run}} }
 	want := func(total string) {
 		t.Helper()

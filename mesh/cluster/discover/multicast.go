@@ -38,7 +38,7 @@ func (z multicastZone) Records(q dns.Question) []dns.RR {
 }
 
 func (z multicastZone) multicast(records []dns.RR) error {
-	answer := dns.Msg{MsgHdr: dns.MsgHdr{Response: true, Authoritative: true}, Compress: true, Answer: records}
+	answer := dns.Msg{Response: true, Authoritative: true, Compress: true, Answer: records}
 	packet, err := answer.Pack()
 	if err != nil {
 		return err

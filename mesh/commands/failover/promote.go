@@ -50,7 +50,7 @@ func PublishPromoted(ctx context.Context, a *restore.Assembling) error {
 		if !found { // it came from another pool
 			continue
 		}
-		snap := receive.Received{Sidecar: receive.Sidecar{Subject: receive.Subject{Snapshot: one.Snapshot.Origin}}}
+		snap := receive.Received{Snapshot: one.Snapshot.Origin}
 		mark, err := a.Pool.MarkPromoted(ctx, r.Replica, snap, one.UUID, path.Join(a.As, one.Path))
 		if errors.Is(err, receive.ErrPromoted) {
 			return alreadyPromoted(r, mark)

@@ -51,7 +51,7 @@ func responseOf(t *testing.T, records ...record) []byte {
 
 func TestRemoteStore_AcceptsOnlyFittingAnswers(t *testing.T) {
 	match := func(snapshot byte, path string) record {
-		e := filetree.Entry{Path: path, Metadata: filetree.Metadata{Mode: syscall.S_IFREG}}
+		e := filetree.Entry{Path: path, Mode: syscall.S_IFREG}
 		return record{Match: &browse.Match{Snapshot: btrfs.UUID{snapshot}, Entry: e}}
 	}
 	search := func(response []byte) ([]browse.Match, error) {
@@ -104,7 +104,7 @@ func TestRemoteStore_SplitsLongScope(t *testing.T) {
 		var records []record
 		for _, name := range all {
 			if req.Search.Range.Contains(name) && req.Search.InScope(name) {
-				e := filetree.Entry{Path: name, Metadata: filetree.Metadata{Mode: syscall.S_IFREG}}
+				e := filetree.Entry{Path: name, Mode: syscall.S_IFREG}
 				records = append(records, record{Match: &browse.Match{Snapshot: btrfs.UUID{1}, Entry: e}})
 			}
 		}

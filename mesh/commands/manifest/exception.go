@@ -74,7 +74,7 @@ func (p *planner) withTablesFor(m Manifest) ([]Policy, error) {
 		case !p.preview.Has(e.Policy):
 			return nil, At(e.Line, fail.PolicyNotFound(e.Policy))
 		default:
-			tables = append(tables, Policy{Line: e.Line, Request: policy.Request{Name: e.Policy}})
+			tables = append(tables, Policy{Line: e.Line, Name: e.Policy})
 		}
 	}
 	return tables, nil

@@ -87,7 +87,7 @@ func Parse(text string) (Manifest, error) {
 			m.Tasks = append(m.Tasks, Task{Line: t.line, Set: defaults})
 			set = m.Tasks[len(m.Tasks)-1].set
 		case "policy":
-			m.Policies = append(m.Policies, Policy{Line: t.line, Request: policy.Request{Set: defaults}})
+			m.Policies = append(m.Policies, Policy{Line: t.line, Set: defaults})
 			set = m.Policies[len(m.Policies)-1].set
 		case "place":
 			m.Places = append(m.Places, Place{Line: t.line})

@@ -81,7 +81,7 @@ func (svc *Service) storeNew(ctx context.Context, r *records, req Request, dry b
 		return Change{}, fmt.Errorf("store policy: %w", err)
 	}
 	r.policies = append(r.policies, p)
-	return Change{Status: Status{Policy: p}}, nil
+	return Change{Policy: p}, nil
 }
 
 // account returns the new settings of the revised tasks, and what they lose.
@@ -140,7 +140,7 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 	if err != nil {
 		return Change{}, err
 	}
-	change := Change{Status: Status{Policy: p}}
+	change := Change{Policy: p}
 	change.Unchanged = SameRules(old, p) && sameLists(old, p) && old.Disabled == p.Disabled && len(revisions) == 0
 	if change.Unchanged {
 		return change, nil

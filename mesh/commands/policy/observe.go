@@ -93,16 +93,16 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 func (svc *Service) localPools(views []pools.View, unread []model.Gap, tasks []state.Task) (list []placement.LocalPool) {
 	for _, v := range views {
 		list = append(list, placement.LocalPool{
-			ProtectedPool: state.ProtectedPool{Name: v.Name, Disk: v.UUID},
-			IsRead:        !slices.ContainsFunc(unread, func(g model.Gap) bool { return g.Pool == v.Name }),
-			IsOwn:         len(svc.Pools.Want) > 0 || v.There.Owner == svc.Pools.Me,
+			Name: v.Name, Disk: v.UUID,
+			IsRead: !slices.ContainsFunc(unread, func(g model.Gap) bool { return g.Pool == v.Name }),
+			IsOwn:  len(svc.Pools.Want) > 0 || v.There.Owner == svc.Pools.Me,
 		})
 	}
 	for _, t := range tasks {
 		isListed := func(pool placement.LocalPool) bool { return pool.Name == t.TargetPool || pool.Disk == t.TargetDisk }
 		sendsToDisk := t.Target == svc.Me && t.Phase != task.Archived && !model.IsVault(t.TargetPool)
 		if sendsToDisk && !slices.ContainsFunc(list, isListed) {
-			list = append(list, placement.LocalPool{ProtectedPool: state.ProtectedPool{Name: t.TargetPool, Disk: t.TargetDisk}})
+			list = append(list, placement.LocalPool{Name: t.TargetPool, Disk: t.TargetDisk})
 		}
 	}
 	return list
@@ -116,7 +116,7 @@ func (svc *Service) isReplacement(pool *pools.Pool, tasks []state.Task) bool {
 
 // observeMembers returns an observation without shares and tasks.
 func (svc *Service) observeMembers(r records) *observation {
-	o := &observation{World: placement.World{Now: svc.Now(), Source: svc.Me}, shares: map[btrfs.UUID]localShare{}}
+	o := &observation{Now: svc.Now(), Source: svc.Me, shares: map[btrfs.UUID]localShare{}}
 	o.Holders = []placement.Holder{{ID: svc.Me, Online: true, Trust: state.TrustGiven}}
 	trust := svc.trust(r)
 	others := svc.Peers.Others()

@@ -304,7 +304,7 @@ func (t *tally) addSettings(r records, d draft, revisions []tasks.Revision) {
 			t.Unchanged = t.Unchanged && isUnchanged
 			continue
 		}
-		t.addPolicy(Request{Name: p.Name, Set: d.asked.Set}, Change{Status: Status{Policy: p}, Unchanged: isUnchanged}, false)
+		t.addPolicy(Request{Name: p.Name, Set: d.asked.Set}, Change{Policy: p, Unchanged: isUnchanged}, false)
 	}
 	isOfPolicy := func(name string) bool {
 		return slices.ContainsFunc(d.policies, func(p state.Policy) bool { return p.Name == name })

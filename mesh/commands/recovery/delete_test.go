@@ -19,12 +19,12 @@ func TestNeededBy(t *testing.T) {
 	}
 	defer store.Close() //nolint:errcheck // in memory
 	svc := New(Deps{Store: store, Runs: runs.NewSet()})
-	r := inventory.Replica{ID: inventory.ReplicaID{Source: certs.ID{1}, Holder: certs.ID{2}, Key: "photos"}}
-	r.Snapshots = make([]receive.Received, 1)
+	r := inventory.Replica{ID: inventory.ReplicaID{Source: certs.ID{1}, Holder: certs.ID{2}, Key: "photos"},
+		Snapshots: make([]receive.Received, 1)}
 	asked := time.Unix(100, 0)
 	source := func(at time.Time, phase task.Phase, target certs.ID) inventory.Member {
 		writer := inventory.Task{Phase: phase, Share: inventory.ShareID{Appliance: r.ID.Source}, Target: target, Key: "photos"}
-		return inventory.Member{ID: r.ID.Source, Report: inventory.Report{At: at, Tasks: []inventory.Task{writer}}}
+		return inventory.Member{ID: r.ID.Source, At: at, Tasks: []inventory.Task{writer}}
 	}
 	for name, c := range map[string]struct {
 		source inventory.Member

@@ -99,7 +99,7 @@ func (svc *Service) viewOfDisk(dir string) (pools.View, error) {
 	if slices.ContainsFunc(all, func(v pools.View) bool { return v.Name == name && v.UUID != mount.UUID }) {
 		name += "-backup"
 	}
-	return pools.View{Place: pools.Place{Name: name, Path: dir}, UUID: mount.UUID, There: mount}, nil
+	return pools.View{Name: name, Path: dir, UUID: mount.UUID, There: mount}, nil
 }
 
 // lostReplicas returns the replicas on a disk that are of one lost appliance, or already of this one. The appliance

@@ -194,7 +194,7 @@ type placeTest struct {
 }
 
 func (r *rehearsing) testPlace(ctx context.Context, at place, senders []state.Task) placeTest {
-	test := placeTest{TestedPlace: TestedPlace{Place: r.Peers.NameOf(at.holder) + ":" + at.pool}}
+	test := placeTest{Place: r.Peers.NameOf(at.holder) + ":" + at.pool}
 	there := seq.Filter(r.survey.finder.Shelves, func(s *restore.Shelf) bool {
 		return s.Copy.ID.Holder == at.holder && s.Copy.PoolName == at.pool
 	})
@@ -264,7 +264,7 @@ func (r *rehearsing) testShare(ctx context.Context, f *restore.Finder, s *restor
 	}
 	defer leave()
 	o := &restore.Order{
-		Fetcher: r.Restores.NewFetcher(f, pool, r.progress), Request: restore.Request{As: s.ShareName(), Accept: r.survey.options.Accept},
+		Fetcher: r.Restores.NewFetcher(f, pool, r.progress), As: s.ShareName(), Accept: r.survey.options.Accept,
 		Purpose: restore.ForTest, Subject: s.ShareName(), Shelves: []*restore.Shelf{s},
 	}
 	result, err := o.Rehearse(ctx)

@@ -68,7 +68,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 	for _, at := range own {
 		if id := at.Copy.ID; !slices.Contains(s.surplus, at) {
 			add(at.Task, at, state.Task{
-				Target: id.Holder, TargetPool: at.Copy.PoolName, Findings: state.Findings{TargetDisk: id.Pool}, ReplicaName: string(id.Key), Set: at.Set,
+				Target: id.Holder, TargetPool: at.Copy.PoolName, TargetDisk: id.Pool, ReplicaName: string(id.Key), Set: at.Set,
 			})
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/facts/inventory"
-	"btrmesh/mesh/replication/places"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -15,7 +14,7 @@ import (
 func TestSurplusReplicas(t *testing.T) {
 	replica := func(pool string, key inventory.ReplicaKey, phase task.Phase) *restore.Shelf {
 		held := inventory.Copy{ID: inventory.ReplicaID{Key: key}, PoolName: pool}
-		return &restore.Shelf{Replica: places.Replica{Copy: held, Task: inventory.Task{Phase: phase}}}
+		return &restore.Shelf{Copy: held, Task: inventory.Task{Phase: phase}}
 	}
 	sender := func(pool, key string) state.Task {
 		return state.Task{ShareUUID: btrfs.UUID{1}, TargetPool: pool, ReplicaName: key}

@@ -63,7 +63,7 @@ func (o *Order) Assemble(ctx context.Context, p Planned, finish func(*Assembling
 		if err != nil {
 			return Built{}, fmt.Errorf("prepare the restore: %w", err)
 		}
-		a := &Assembling{Order: o, assembly: assembly, Built: Built{Planned: Planned{Choice: p.Choice}}}
+		a := &Assembling{Order: o, assembly: assembly, Choice: p.Choice}
 		err = a.addAll(ctx)
 		if err == nil {
 			a.Built.Plan.Space = p.Plan.Space // as it was before the transfers

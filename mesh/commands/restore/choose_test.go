@@ -68,7 +68,7 @@ func TestFinder_Check(t *testing.T) {
 		"damaged and accepted":        {part: damaged, accept: Tolerance{Damage: true}},
 	} {
 		code := ""
-		chosen := Choice{RestorePoint: nesting.RestorePoint{Root: history[0], Parts: []nesting.Part{c.part}}}
+		chosen := Choice{Root: history[0], Parts: []nesting.Part{c.part}}
 		if err := finderOf(history).Check(chosen, "photos", c.accept); err != nil {
 			code = problem.AsError(err).Code
 		}

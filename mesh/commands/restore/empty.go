@@ -16,7 +16,7 @@ func (o *Order) passOverEmpty(newest Choice, history []model.Snapshot) Choice {
 		if !s.IsIntact() || s.Provenance.Unfinished {
 			continue
 		}
-		earlier := o.complete(Choice{RestorePoint: nesting.RestorePoint{Root: s}, Named: true, empty: newest.Root.Name})
+		earlier := o.complete(Choice{Root: s, Named: true, empty: newest.Root.Name})
 		if nesting.ContentOf(earlier.Subvolumes()) == model.HoldsFiles {
 			return earlier
 		}

@@ -34,7 +34,7 @@ func TestFindingsOfEmpty(t *testing.T) {
 	} {
 		f := finderOf(hourly(1))
 		f.tasks = c.tasks
-		got := (&Order{Fetcher: Fetcher{Finder: f}}).findingsOfEmpty(Choice{}, c.part)
+		got := (&Order{Finder: f}).findingsOfEmpty(Choice{}, c.part)
 		isWanted := func(n finding.Notice, want finding.Finding) bool {
 			left, _ := n.Finding.(finding.NoLongerCopied)
 			return reflect.TypeOf(n.Finding) == reflect.TypeOf(want) && left.Last.Task == c.task

@@ -34,8 +34,8 @@ func hourly(hours ...int) (history []model.Snapshot) {
 // alarmIn returns an alarm about 100 files in a place that has the snapshots of some hours.
 func alarmIn(place byte, pinned, raised int, hours ...int) Bound {
 	return Bound{
-		Alarm: model.Alarm{Snapshot: nameAt(pinned), Lost: 100, Until: hour(raised).Add(model.GuardPinDuration)},
-		Copy:  inventory.Copy{ID: inventory.ReplicaID{Holder: certs.ID{place}}}, History: hourly(hours...),
+		Snapshot: nameAt(pinned), Lost: 100, Until: hour(raised).Add(model.GuardPinDuration),
+		Copy: inventory.Copy{ID: inventory.ReplicaID{Holder: certs.ID{place}}}, History: hourly(hours...),
 	}
 }
 

@@ -205,7 +205,7 @@ func (o *Order) chooseBeforePart(notFound error) (Choice, error) {
 			Fact("a restore brings back the files of a folder in it and keeps new ones; a rollback of %s also removes those", part.Name).
 			Hint(hint.Restore.For(path.Join(part.Name, o.Folder)).With("--at", c.Root.Name).Switch("--overwrite"))
 	}
-	folder := Choice{RestorePoint: nesting.RestorePoint{Root: c.Root}, Dir: path.Join(c.Dir, dir), Named: true}
+	folder := Choice{Root: c.Root, Dir: path.Join(c.Dir, dir), Named: true}
 	for _, p := range c.Parts {
 		if rel, isInside := strings.CutPrefix(p.Path, dir+"/"); isInside {
 			p.Path = rel

@@ -9,7 +9,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/certs"
 	"btrmesh/files/browse"
 	"btrmesh/internal/fail"
@@ -179,5 +178,5 @@ func (o *Order) chooseModified(history []model.Snapshot) (Choice, error) {
 		return Choice{}, problem.Errorf(problem.CodeSnapshotDamaged, "snapshot %s of %s is damaged, and it changed after it was received.",
 			phrase.Snapshot(stored[i].Dir), o.Subject)
 	}
-	return Choice{RestorePoint: nesting.RestorePoint{Root: history[i]}, Named: !o.Snapshot.IsNewest(), modified: &stored[i]}, nil
+	return Choice{Root: history[i], Named: !o.Snapshot.IsNewest(), modified: &stored[i]}, nil
 }

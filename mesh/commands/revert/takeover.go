@@ -41,7 +41,7 @@ func markReplica(ctx context.Context, pool *pools.Pool, r model.Reversion, part 
 	if err != nil {
 		return fmt.Errorf("read replica %s: %w", part.Replica, err)
 	}
-	snap := receive.Received{Sidecar: receive.Sidecar{Subject: receive.Subject{Snapshot: part.Rollback.To}}}
+	snap := receive.Received{Snapshot: part.Rollback.To}
 	mark, err := pool.MarkPromoted(ctx, replica, snap, share, name)
 	if errors.Is(err, receive.ErrPromoted) && mark.UUID == share { // by an earlier attempt
 		return nil

@@ -12,9 +12,9 @@ import (
 func TestLastIncident_OrdersSnapshotsOfOneSecond(t *testing.T) {
 	until := time.Date(2027, 1, 25, 0, 0, 0, 0, time.UTC)
 	first, earlier := lastIncident([]restore.Bound{
-		{Alarm: model.Alarm{Snapshot: "20261226T095525.472Z", Until: until.Add(time.Second)}},
-		{Alarm: model.Alarm{Snapshot: "20261226T095525Z", Until: until}},
-		{Alarm: model.Alarm{Snapshot: "20261226T095526Z", Until: until.Add(2 * time.Second)}},
+		{Snapshot: "20261226T095525.472Z", Until: until.Add(time.Second)},
+		{Snapshot: "20261226T095525Z", Until: until},
+		{Snapshot: "20261226T095526Z", Until: until.Add(2 * time.Second)},
 	})
 	if first != "20261226T095525Z" || earlier != "" {
 		t.Errorf("the incident follows %q, and an earlier one %q", first, earlier)
@@ -70,7 +70,7 @@ func TestLaterCandidate(t *testing.T) {
 		"no guard saw it":       {hourly(1, 5, 9), bounds{rare}, nameAt(5)},
 		"another guard saw it":  {hourly(1, 5, 9), bounds{rare, alarmIn(2, 1, 5, 1, 5)}, ""},
 		"the owner rejected it": {rejected, bounds{rare}, ""},
-		"a guard pinned it":     {hourly(1, 9), bounds{{Alarm: model.Alarm{Later: nameAt(3)}}}, nameAt(3)},
+		"a guard pinned it":     {hourly(1, 9), bounds{{Later: nameAt(3)}}, nameAt(3)},
 	} {
 		if got := laterCandidate(c.history[0], c.history, c.alarms); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

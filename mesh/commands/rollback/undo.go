@@ -60,7 +60,7 @@ func (r *rollingBack) planUndo(ctx context.Context, in rollbackPool, live revert
 		}
 	}
 	p.AddNewerParts(in.shares)
-	saved := restore.Choice{RestorePoint: nesting.RestorePoint{Root: p.Root().Snapshot}, Named: true}
+	saved := restore.Choice{Root: p.Root().Snapshot, Named: true}
 	for _, step := range seq.Filter(p.Steps[1:], (*revert.Step).HasSnapshot) {
 		saved.Parts = append(saved.Parts, nesting.Part{Path: step.Path, State: nesting.Found, Snapshot: step.Snapshot, Exact: true})
 	}

@@ -96,7 +96,7 @@ func (s *survey) historyOfTask(t state.Task) *history {
 	}
 	h := &history{name: t.Share, pool: t.PoolName, id: s.table.Of(t).ID, subvolume: t.ShareUUID}
 	h.tasks = seq.Filter(s.tasks[t.ShareUUID], func(other state.Task) bool { return other.Pool == t.Pool })
-	h.shelves = []*shelf{{Holding: loss.Holding{Place: loss.Place{Holder: s.Me, Pool: t.PoolName}, IsLocal: true}, of: h}}
+	h.shelves = []*shelf{{Holder: s.Me, Pool: t.PoolName, IsLocal: true, of: h}}
 	for i, own := range h.tasks {
 		route := s.Inventory.Task(own).Route()
 		wasRemoved := own.Target != s.Me && !s.Members.Has(own.Target)
@@ -137,7 +137,7 @@ func (s *survey) findHistory(c inventory.Copy, name string) *history {
 }
 
 func (h *history) add(route inventory.Route, isFiltered bool) *shelf {
-	held := loss.Holding{Place: loss.Place{Holder: route.Target, Pool: route.Pool}, IsFiltered: isFiltered}
+	held := loss.Holding{Holder: route.Target, Pool: route.Pool, IsFiltered: isFiltered}
 	h.shelves = append(h.shelves, &shelf{Holding: held, of: h, route: route})
 	return h.shelves[len(h.shelves)-1]
 }

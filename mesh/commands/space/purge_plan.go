@@ -179,7 +179,7 @@ func withoutTask(subjects []subject, entries []catalog.Entry) []subject {
 		i := slices.IndexFunc(orphans, func(s subject) bool { return s.Name == name })
 		if i < 0 {
 			i = len(orphans)
-			orphans = append(orphans, subject{Holding: Holding{Kind: DeletedShare, Name: name}})
+			orphans = append(orphans, subject{Kind: DeletedShare, Name: name})
 		}
 		orphans[i].snapshots = append(orphans[i].snapshots, snapshot{id: e.SubvolumeID(), name: e.Name, entry: e})
 	}

@@ -102,7 +102,7 @@ func (svc *Service) shareSubjects(ctx context.Context, disk *pools.Pool) ([]subj
 	var subjects []subject
 	index := map[btrfs.UUID]int{}
 	for _, share := range shares {
-		s := subject{Holding: Holding{Kind: LiveShare, Name: share.Name, Share: share.Name}, live: share}
+		s := subject{Kind: LiveShare, Name: share.Name, Share: share.Name, live: share}
 		if share.ReadOnly {
 			s.Kind = ReadOnlyShare
 		}
@@ -122,7 +122,7 @@ func (svc *Service) shareSubjects(ctx context.Context, disk *pools.Pool) ([]subj
 		if i, isLive := index[first.ShareUUID]; isLive {
 			subjects[i].snapshots = snapshots
 		} else if len(snapshots) > 0 {
-			s := subject{Holding: Holding{Kind: DeletedShare, Name: first.Name, Share: first.Share}, snapshots: snapshots}
+			s := subject{Kind: DeletedShare, Name: first.Name, Share: first.Share, snapshots: snapshots}
 			if !lifecycle.KindOf(first).OfShare() {
 				s.Kind = Relay
 			}

@@ -19,7 +19,7 @@ func TestPlanRelay(t *testing.T) {
 	replica := func(name string, share byte, recorded model.Provenance) (r inventory.Replica) {
 		r.Share = name
 		r.ID.Source = source
-		r.Entries = []catalog.Entry{{Snapshot: model.Snapshot{Share: btrfs.UUID{share}, Provenance: recorded}}}
+		r.Entries = []catalog.Entry{{Share: btrfs.UUID{share}, Provenance: recorded}}
 		return r
 	}
 	relaying := func(name, with string, phase task.Phase) []state.Task {

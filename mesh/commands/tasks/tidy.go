@@ -112,7 +112,7 @@ func (svc *Service) freeName(ctx context.Context, name string, dry bool) error {
 // loses none.
 func (svc *Service) rename(ctx context.Context, t state.Task, name string) error {
 	ctx = context.WithoutCancel(ctx)
-	record := state.Run{Side: state.Send, State: state.Planned, Record: task.Record{Task: t.Name}}
+	record := state.Run{Side: state.Send, State: state.Planned, Task: t.Name}
 	placeholder := runs.New(svc.Store, svc.Log, record, func(error) {})
 	placeholder.Quiet.Store(true)
 	if !svc.Runs.Add(placeholder) { // keeps the scheduler from starting a run

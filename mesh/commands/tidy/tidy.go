@@ -137,7 +137,7 @@ func (svc *Service) releaseSnapshots(ctx context.Context, pool *pools.Pool, whol
 			for _, item := range plan.Doomed() {
 				origins = append(origins, item.Origin)
 			}
-			doomed = append(doomed, snapshots.Doomed{Subject: snapshots.Subject{Tasks: []state.Task{t}}, Origins: origins})
+			doomed = append(doomed, snapshots.Doomed{Tasks: []state.Task{t}, Origins: origins})
 			if dry {
 				continue
 			}

@@ -19,7 +19,7 @@ import (
 func TestQuick_OnlyNewestSnapshotMustBeIntact(t *testing.T) {
 	var r inventory.Replica
 	r.Address, r.Snapshots = "photos@nas-a", []receive.Received{{Dir: "old", Problem: "writable"}, {Dir: "new"}}
-	r.Entries = []catalog.Entry{{}, {Snapshot: model.Snapshot{Condition: model.Intact}}}
+	r.Entries = []catalog.Entry{{}, {Condition: model.Intact}}
 	if got, err := Quick(r); err != nil || got.Unmodified != 1 || len(got.Modified) != 1 {
 		t.Errorf("with a modified old snapshot: %+v, %v", got, err)
 	}

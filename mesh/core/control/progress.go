@@ -52,6 +52,6 @@ func (p Progress) Remaining() (time.Duration, bool) {
 	if p.DoneBytes >= p.TotalBytes {
 		return 0, false
 	}
-	sum := Run{Record: Record{AppliedBytes: p.DoneBytes, EstimateBytes: p.TotalBytes}, BytesPerSecond: &p.BytesPerSecond}
+	sum := Run{AppliedBytes: p.DoneBytes, EstimateBytes: p.TotalBytes, BytesPerSecond: &p.BytesPerSecond}
 	return sum.Remaining()
 }

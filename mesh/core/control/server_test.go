@@ -69,7 +69,7 @@ func TestServer_ListHasHeader(t *testing.T) {
 			if !r.Late || r.Enabled {
 				t.Errorf("request is %+v, want late only", r)
 			}
-			return []control.Task{{Name: "photos-nas-b", TaskSettings: control.TaskSettings{EverySeconds: 300}}}, nil
+			return []control.Task{{Name: "photos-nas-b", EverySeconds: 300}}, nil
 		})
 	})
 	a, err := control.Call(t.Context(), c, control.RouteTasks, control.TasksRequest{Late: true})
@@ -103,7 +103,7 @@ func TestServer_EmptyListIsNotNull(t *testing.T) {
 func TestServer_DecodesPathBodyAndDryRun(t *testing.T) {
 	want := control.AllowPool{
 		Pool: "a/b ü", Appliance: "nas-b", QuotaBytes: 7, Shares: []string{"x,y"},
-		Dry: control.Dry{DryRun: true},
+		DryRun: true,
 	}
 	c := serve(t, control.Change, func(s *control.Server) {
 		control.Handle(s, control.RoutePoolAllow, func(_ context.Context, r control.AllowPool) (control.GrantChange, error) {
@@ -174,7 +174,7 @@ func TestStream_EndsWithError(t *testing.T) {
 		control.HandleStream(s, control.RouteRunFollow,
 			func(_ context.Context, r control.FollowRun, send func(control.Run) error) error {
 				for i := range int64(3) {
-					if err := send(control.Run{Record: control.Record{Task: r.Task, Number: r.Run, AppliedBytes: i}}); err != nil {
+					if err := send(control.Run{Task: r.Task, Number: r.Run, AppliedBytes: i}); err != nil {
 						return err
 					}
 				}

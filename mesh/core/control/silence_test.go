@@ -62,7 +62,7 @@ func TestNoteSilence_IgnoredOutsideRequest(t *testing.T) {
 }
 
 func TestMeshTask_IncludesAppliance(t *testing.T) {
-	line, err := control.Encode(control.Head{}, control.MeshTask{Appliance: "nas-b", Task: control.Task{Name: "docs-nas-a"}})
+	line, err := control.Encode(control.Head{}, control.MeshTask{Appliance: "nas-b", Name: "docs-nas-a"})
 	if err != nil || !strings.Contains(string(line), `"item":{"appliance":"nas-b","task":"docs-nas-a",`) {
 		t.Errorf("it is %s, %v", line, err)
 	}

@@ -90,7 +90,7 @@ func (p *Set) Superseded(name string) (View, bool) {
 	if _, isListed := p.Named(name); isListed || i < 0 {
 		return View{}, false
 	}
-	v := View{Place: Place{Name: name}, UUID: targets[i].Disk}.Absent("its file system, " + targets[i].Disk.String() + ", was not found")
+	v := View{Name: name, UUID: targets[i].Disk}.Absent("its file system, " + targets[i].Disk.String() + ", was not found")
 	disk, found := p.Instead(v)
 	return v, found && !slices.ContainsFunc(targets, func(t Target) bool { return t.Disk == disk.UUID })
 }

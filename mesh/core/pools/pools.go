@@ -219,7 +219,7 @@ func (p *Set) Of(id btrfs.UUID, name string) View {
 		return v.State != LeftOut && v.UUID == id && (v.Name == name || !id.IsZero())
 	})
 	if i < 0 {
-		v := View{Place: Place{Name: name}, UUID: id}
+		v := View{Name: name, UUID: id}
 		return v.Absent("its file system, "+id.String()+", is not a local pool", hint.PoolList)
 	}
 	return list[i]

@@ -177,7 +177,7 @@ func (v View) duplicateOf(pool string, m btrfs.Mount) View {
 func (f Facts) discover() []View {
 	var list []View
 	for _, m := range OnePerFileSystem(f.Mounts) {
-		v := View{Place: Place{Path: m.Path}, State: LeftOut, There: m}
+		v := View{Path: m.Path, State: LeftOut, There: m}
 		name, meant := f.name(m)
 		switch {
 		case m.UUID.IsZero():
@@ -294,7 +294,7 @@ func (f Facts) partlyMounted(v View) View {
 
 // missing returns the view of a pool that tasks or grants refer to but that is not mounted.
 func (f Facts) missing(name string, id btrfs.UUID) View {
-	v := View{Place: Place{Name: name}, UUID: id}
+	v := View{Name: name, UUID: id}
 	for _, b := range f.before {
 		if b.UUID == id {
 			v.Path = b.Path

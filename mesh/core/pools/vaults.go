@@ -59,7 +59,7 @@ func (p *Set) vault(pool string) View {
 	}
 	name, _ := model.VaultOf(pool)
 	return View{
-		Place: Place{Name: pool}, State: control.PoolAbsent, Problem: "there is no vault called " + name, Hints: hint.List{hint.VaultList},
+		Name: pool, State: control.PoolAbsent, Problem: "there is no vault called " + name, Hints: hint.List{hint.VaultList},
 	}
 }
 

@@ -189,7 +189,7 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		"pool gone": {
 			&pools.Error{
 				View: pools.View{
-					Place: pools.Place{Name: "tank", Path: "/mnt2/tank"},
+					Name: "tank", Path: "/mnt2/tank",
 				}.Absent("there is no directory /mnt2/tank", hint.Text("sudo mount DEVICE /mnt2/tank")),
 			}, problem.CodePoolAbsent, "pool tank is not mounted: there is no directory /mnt2/tank.", "sudo mount DEVICE /mnt2/tank",
 		},

@@ -134,7 +134,7 @@ func (r reading) markAbandonedOnSource(t state.Task, entries []Entry) {
 		return
 	}
 	forks := r.forksOf(t.ShareUUID, entries)
-	live := Entry{Snapshot: model.Snapshot{Share: t.ShareUUID, Provenance: model.Provenance{Forks: forks}}}
+	live := Entry{Share: t.ShareUUID, Provenance: model.Provenance{Forks: forks}}
 	for _, tip := range r.undecidedTips(append(branch, &live)) {
 		tip.Abandoned = t.LocalOnly || t.IgnoresFiles() || InBacklog(tip.Source, t.Name)
 	}

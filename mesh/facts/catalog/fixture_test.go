@@ -19,7 +19,6 @@ import (
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
-	"btrmesh/state/task"
 	"btrmesh/stream/wire"
 	"btrmesh/test/support/btrfstest"
 )
@@ -70,7 +69,7 @@ func newFixture(t *testing.T) *fixture {
 	f.restart()
 	f.check(f.fake.CreateShare("photos"))
 	f.task = state.Task{
-		Name: "t", Share: "photos", ShareUUID: f.share("photos").UUID, Settings: task.Settings{KeepSource: 1, KeepTarget: "1"},
+		Name: "t", Share: "photos", ShareUUID: f.share("photos").UUID, KeepSource: 1, KeepTarget: "1",
 	}
 	return f
 }
@@ -135,10 +134,9 @@ func (f *fixture) send(version string, parts ...model.Part) receive.Received {
 	_, err = sending.WriteTo(f.t.Context(), &stream)
 	f.check(err)
 	f.check(sending.Close())
-	got, err := f.fake.Receive(f.t.Context(), receive.Spec{Subject: receive.Subject{
+	got, err := f.fake.Receive(f.t.Context(), receive.Spec{
 		Source: sourceID.String(), SourceName: "nas-a", Share: f.task.Share, ShareUUID: snap.ShareUUID, Lineage: f.task.Lineage,
-		Snapshot: snap.UUID, CTransID: snap.CTransID, Parent: f.parent.UUID, Taken: snap.Time, Provenance: encoded,
-	}}, &stream)
+		Snapshot: snap.UUID, CTransID: snap.CTransID, Parent: f.parent.UUID, Taken: snap.Time, Provenance: encoded}, &stream)
 	f.check(err)
 	f.parent = snap
 	f.task.Base = snap.Origin

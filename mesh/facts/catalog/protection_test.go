@@ -137,7 +137,7 @@ func TestRelate_GroupsSetsOfEarlierReleasesByTime(t *testing.T) {
 		baseline  bool
 	}{{model.PinGuard, SetPinned, false}, {model.PinBaseline, "", true}, {model.PinPath, "", false}} {
 		p := protections{pins: pins{outer: {{Kind: c.kind}}, alone: {{Kind: c.kind}}}, nesting: related}
-		of := func(snapshot btrfs.UUID) Objection { return p.of(Entry{Snapshot: model.Snapshot{Local: snapshot}}) }
+		of := func(snapshot btrfs.UUID) Objection { return p.of(Entry{Local: snapshot}) }
 		if of(inner) != c.objection || p.setHasPin(inner, model.PinBaseline) != c.baseline {
 			t.Errorf("%s: the nested snapshot has the objection %q, baseline %v", c.kind, of(inner), p.setHasPin(inner, model.PinBaseline))
 		}

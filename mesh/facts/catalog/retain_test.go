@@ -32,7 +32,7 @@ func TestPruneReplica_KeepsTheParentAndEarlierShares(t *testing.T) {
 
 func TestPruneReplica_CountsMinimumAgeInSteadyTime(t *testing.T) {
 	entry := func(n byte, committed, arrived time.Time) Entry {
-		e := Entry{Snapshot: model.Snapshot{Origin: btrfs.UUID{n}, Condition: model.Intact, Taken: start.Add(-parse.Year)}}
+		e := Entry{Origin: btrfs.UUID{n}, Condition: model.Intact, Taken: start.Add(-parse.Year)}
 		e.Received.Received = committed
 		e.Received.Arrived = arrived
 		return e
@@ -57,7 +57,7 @@ func numbered(numbers ...int) (entries []Entry) {
 	for _, n := range numbers {
 		id := btrfs.UUID{byte(n), byte(n >> 8)}
 		entries = append(entries, Entry{
-			Snapshot: model.Snapshot{Origin: id, Local: id, Name: strconv.Itoa(n), Taken: time.Unix(int64(n), 0), Condition: model.Intact},
+			Origin: id, Local: id, Name: strconv.Itoa(n), Taken: time.Unix(int64(n), 0), Condition: model.Intact,
 		})
 	}
 	return entries

@@ -36,8 +36,8 @@ func (s *site) snapshot(now time.Time) {
 	var id btrfs.UUID
 	binary.BigEndian.PutUint64(id[:], s.taken)
 	s.local = append(s.local, Entry{
-		Snapshot: model.Snapshot{Origin: id, Local: id, Taken: now, Name: btrfs.SnapshotName(now), Condition: model.Intact},
-		Source:   btrfs.Snapshot{Tasks: []string{s.task.Name, BacklogHolder(s.task.Name)}},
+		Origin: id, Local: id, Taken: now, Name: btrfs.SnapshotName(now), Condition: model.Intact,
+		Source: btrfs.Snapshot{Tasks: []string{s.task.Name, BacklogHolder(s.task.Name)}},
 	})
 	s.local = survivors(taskRetention(TaskState{Task: s.task}, s.local, protections{}, now))
 }

@@ -106,7 +106,7 @@ func TestCompare_MountOfIgnoredFolder(t *testing.T) {
 	} {
 		var filters []Filter
 		for _, patterns := range c.tasks {
-			filters = append(filters, Filter{Filter: ignore.Filter{Patterns: patterns}})
+			filters = append(filters, Filter{Patterns: patterns})
 		}
 		found := Compare(Machine{
 			Shares: []Share{{At: tank.Join("p"), IsCopied: true, Filters: filters}, {At: tank.Join("q"), IsCopied: true, Filters: filters}},
@@ -138,7 +138,7 @@ func TestCompare_OnRockstor(t *testing.T) {
 	} {
 		c.mount.Type = "btrfs"
 		m := Machine{
-			Rockstor: true, Shares: []Share{{Share: btrfs.Share{Name: "photos"}, At: tank.Join("photos"), IsCopied: true}},
+			Rockstor: true, Shares: []Share{{Name: "photos", At: tank.Join("photos"), IsCopied: true}},
 			Mounts: mounts.Table{{Path: "/", Shows: root, Type: "btrfs"}, {Path: "/mnt2/tank", Shows: tank, Type: "btrfs"}, c.mount},
 		}
 		var got []string

@@ -59,7 +59,7 @@ func (p pair) task(i int) inventory.Task {
 func (p pair) inventory() *inventory.Inventory {
 	var members []inventory.Member
 	for i, s := range p {
-		m := inventory.Member{ID: appliances[i], Online: true, Report: inventory.Report{At: now, Pools: []inventory.Pool{{Name: "tank", Complete: true}}}}
+		m := inventory.Member{ID: appliances[i], Online: true, At: now, Pools: []inventory.Pool{{Name: "tank", Complete: true}}}
 		if s.role != "" {
 			m.Tasks = []inventory.Task{p.task(i)}
 		}

@@ -29,7 +29,7 @@ type mesh struct {
 
 func newMesh() *mesh {
 	member := func(id certs.ID) inventory.Member {
-		return inventory.Member{ID: id, Online: true, Report: inventory.Report{At: now, Pools: []inventory.Pool{{Name: "tank", Complete: true}}}}
+		return inventory.Member{ID: id, Online: true, At: now, Pools: []inventory.Pool{{Name: "tank", Complete: true}}}
 	}
 	m := &mesh{a: member(nasA), b: member(nasB), c: member(nasC)}
 	settings := task.Settings{EverySeconds: 300}

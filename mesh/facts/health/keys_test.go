@@ -32,7 +32,7 @@ func TestTrackKeys_ForgetsACopyOnlyOnEvidence(t *testing.T) {
 	} {
 		c.copy.ID.Holder = holder
 		c.copy.PoolName = "usb"
-		inv := inventory.Of(inventory.Member{ID: holder, Report: inventory.Report{At: after, Pools: c.pools, Copies: []inventory.Copy{c.copy}}})
+		inv := inventory.Of(inventory.Member{ID: holder, At: after, Pools: c.pools, Copies: []inventory.Copy{c.copy}})
 		stored := state.KeyPlace{Subvolume: keys, LeftAt: left, CopiedTo: []state.PolicyTarget{{Appliance: holder, Pool: "usb"}}}
 		if got := TrackKeys([]state.KeyPlace{stored}, inv, nil, after)[0].CopiedTo; (len(got) == 1) != c.isExposed {
 			t.Errorf("%s: the keys are in %v", c.name, got)

@@ -32,7 +32,7 @@ func TestFirstCopies_FollowsProgress(t *testing.T) {
 	tasks[6].Target = certs.ID{}
 
 	var f firstCopies
-	run := state.Run{Side: state.Send, Record: task.Record{Task: "running", Number: 1}}
+	run := state.Run{Side: state.Send, Task: "running", Number: 1}
 	check := func(minutes int, bytesPerMinute int64, want map[string]FirstCopy) {
 		t.Helper()
 		var got map[string]FirstCopy

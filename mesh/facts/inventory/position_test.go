@@ -33,7 +33,7 @@ func TestCovers(t *testing.T) {
 		"no origin":                  {Copy{Share: share}, sent(11, 21), false},
 	}
 	for name, c := range cases {
-		inv := Of(Member{Report: Report{Tasks: []Task{c.writer}}})
+		inv := Of(Member{Tasks: []Task{c.writer}})
 		for _, c.held.AsOf = range []time.Time{{}, time.Unix(1<<32, 0)} {
 			if got := inv.Covers(c.held, position); got != c.want {
 				t.Errorf("%s: Covers = %t, want %t", name, got, c.want)

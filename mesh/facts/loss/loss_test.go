@@ -10,7 +10,7 @@ import (
 
 // holdingOf reads snapshots such as "a b- c!": each letter is a state. "-" marks one that goes, "!" a damaged one and "*" a pin.
 func holdingOf(pool, snapshots string) Holding {
-	h := Holding{Place: Place{Pool: pool}, IsFiltered: pool == "vault", IsUnread: snapshots == "?"}
+	h := Holding{Pool: pool, IsFiltered: pool == "vault", IsUnread: snapshots == "?"}
 	for word := range strings.FieldsSeq(strings.TrimPrefix(snapshots, "?")) {
 		h.Points = append(h.Points, Point{
 			Origin: btrfs.UUID{word[0]}, Name: word[:1], Taken: time.Unix(int64(word[0]), 0),

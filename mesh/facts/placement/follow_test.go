@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
-	"btrmesh/state"
 )
 
 // follow stores the result of Follow, and checks that a repetition changes nothing.
@@ -34,7 +33,7 @@ func (m *mesh) create(name string, in LocalPool) *Share {
 }
 
 func (m *mesh) mount(name string, disk byte) LocalPool {
-	m.Pools = append(m.Pools, LocalPool{ProtectedPool: state.ProtectedPool{Name: name, Disk: btrfs.UUID{4, disk}}, IsRead: true})
+	m.Pools = append(m.Pools, LocalPool{Name: name, Disk: btrfs.UUID{4, disk}, IsRead: true})
 	return m.Pools[len(m.Pools)-1]
 }
 

@@ -27,7 +27,7 @@ func pool(i int) btrfs.UUID    { return btrfs.UUID{1, byte(i)} }
 
 func newMesh(appliances int, shares ...string) *mesh {
 	m := &mesh{
-		World:  World{Now: time.Unix(1e9, 0), Source: appliance(0), ConnectedFor: time.Hour},
+		Now: time.Unix(1e9, 0), Source: appliance(0), ConnectedFor: time.Hour,
 		policy: state.Policy{Name: "p", Copies: 1, ReplaceAfter: 3 * parse.Day},
 	}
 	for i := range appliances {

@@ -10,7 +10,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 )
 
-var standard = rules{GuardSetting: model.GuardSetting{Threshold: model.DefaultThreshold}}
+var standard = rules{Threshold: model.DefaultThreshold}
 
 func TestDecide_BaselinesCoverEveryDay(t *testing.T) {
 	var watched []baseline
@@ -85,7 +85,7 @@ func TestDisplaced_BoundsTheAlarmsAndKeepsEachFirst(t *testing.T) {
 		var open, firsts []newPin
 		hasEvidence := false
 		for i := range 60 {
-			pin := newPin{Snapshot: btrfs.UUID{byte(i)}, Pin: model.Pin{Files: 100, Lost: 1 + random.Int64N(100)}}
+			pin := newPin{Snapshot: btrfs.UUID{byte(i)}, Files: 100, Lost: 1 + random.Int64N(100)}
 			if random.IntN(10) == 0 {
 				pin.Scrambled = 20
 			}

@@ -81,8 +81,8 @@ func TestKeptBaselines(t *testing.T) {
 		var history []catalog.Entry
 		for i, s := range c.history {
 			history = append(history, catalog.Entry{
-				Snapshot: model.Snapshot{Local: btrfs.UUID{byte(i)}, Taken: noon.Add(-time.Duration(s.hoursAgo) * time.Hour)},
-				Review:   &model.Review{Files: 100, Lost: int64(s.lost), Series: btrfs.UUID{byte(s.series)}},
+				Local: btrfs.UUID{byte(i)}, Taken: noon.Add(-time.Duration(s.hoursAgo) * time.Hour),
+				Review: &model.Review{Files: 100, Lost: int64(s.lost), Series: btrfs.UUID{byte(s.series)}},
 			})
 		}
 		var got []byte

@@ -75,7 +75,7 @@ func (svc *Service) returnTask(ctx context.Context, requester certs.ID, r wire.R
 		t := state.Task{
 			Share: share.Name + "@" + svc.Peers.NameOf(requester), ReceivedFrom: r.Source, Returns: got.Snapshot,
 			ReturnsIncrement: r.Increment, Pool: p.UUID, PoolName: p.Name, Target: requester, TargetPool: r.Pool, Enabled: true,
-			Created: svc.Now(), Progress: state.Progress{RunRequested: svc.Now()},
+			Created: svc.Now(), RunRequested: svc.Now(),
 		}
 		if v, here := svc.Pools.Named(r.Pool); here && requester == svc.Me {
 			t.TargetDisk = v.UUID

@@ -91,8 +91,8 @@ func TestOutcome_Advance(t *testing.T) {
 		},
 	} {
 		before := state.Task{
-			Name: "photos", Settings: task.Settings{EverySeconds: 300},
-			Progress: state.Progress{Failures: 1, FullRequested: true, RunRequested: requested},
+			Name: "photos", EverySeconds: 300,
+			Failures: 1, FullRequested: true, RunRequested: requested,
 		}
 		after := c.advance(before, moment{now: now})
 		got := result{

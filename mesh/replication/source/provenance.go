@@ -154,7 +154,7 @@ func (svc *Service) partsOf(
 	}
 	for _, rel := range inventory.DirectlyNested(share) {
 		name := share.Name + "/" + rel
-		part := livePart{Part: model.Part{Path: strings.ToValidUTF8(rel, "\uFFFD")}}
+		part := livePart{Path: strings.ToValidUTF8(rel, "\uFFFD")}
 		hasName := func(t state.Task) bool { return t.Share == name }
 		if model.IsTransient(name) && !slices.ContainsFunc(tasks, hasName) { // there may be thousands
 			part.Excluded = true

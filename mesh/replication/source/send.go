@@ -16,7 +16,6 @@ import (
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
-	"btrmesh/state/task"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
@@ -67,7 +66,7 @@ type sending struct {
 // ends the context that it will be executed in.
 func (svc *Service) newSending(name string, g *group, cancel context.CancelCauseFunc) (*sending, error) {
 	s := &sending{svc: svc, group: g}
-	rec := state.Run{Record: task.Record{Task: name, Started: svc.Now()}, Side: state.Send, State: state.Planned}
+	rec := state.Run{Task: name, Started: svc.Now(), Side: state.Send, State: state.Planned}
 	s.run = runs.New(svc.Store, svc.Log, rec, cancel).WithClock(svc.Now)
 	if !svc.Runs.Add(s.run) {
 		return nil, nil

@@ -7,13 +7,12 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/state"
-	"btrmesh/state/task"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
 
 func TestReportedOutcome_PrefersHistory(t *testing.T) {
-	mine := state.Run{Record: task.Record{Number: 7}, SnapshotUUID: btrfs.UUID{7}}
+	mine := state.Run{Number: 7, SnapshotUUID: btrfs.UUID{7}}
 	held := []wire.Held{{UUID: btrfs.UUID{7}}}
 	said := func(o wire.Outcome) []wire.Ended {
 		return []wire.Ended{{Run: 6, Outcome: wire.EndedOK}, {Run: 7, Outcome: o}}
@@ -45,12 +44,12 @@ func TestStalled(t *testing.T) {
 	}{
 		"the target is off": {state.Run{State: state.Planned}, &stream.UnreachableError{}, 3},
 		"the line was cut": {state.Run{
-			Record: task.Record{ResumedBytes: 5, AppliedBytes: 5},
-			State:  state.Sending,
+			ResumedBytes: 5, AppliedBytes: 5,
+			State: state.Sending,
 		}, stream.ErrLost, 3},
-		"it came further":               {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 6}, State: state.Sending}, broken, 0},
-		"it did not":                    {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 5}, State: state.Sending}, broken, 4},
-		"it is not the one that it was": {state.Run{Record: task.Record{ResumedBytes: 5}, State: state.Sending}, sendstream.ErrDiverged, 255},
+		"it came further":               {state.Run{ResumedBytes: 5, AppliedBytes: 6, State: state.Sending}, broken, 0},
+		"it did not":                    {state.Run{ResumedBytes: 5, AppliedBytes: 5, State: state.Sending}, broken, 4},
+		"it is not the one that it was": {state.Run{ResumedBytes: 5, State: state.Sending}, sendstream.ErrDiverged, 255},
 	} {
 		if got := stalled(3, c.rec, c.err); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)

@@ -53,7 +53,7 @@ func (f Forecast) MakesRoom() bool { return f.Snapshots > 0 }
 // Forecast plans the thinning for a demand, and describes the result. It deletes nothing.
 func (p Place) Forecast(ctx context.Context, q Question, demand Demand, measure Measure) (Forecast, error) {
 	bases := q.Bases[:min(len(q.Bases), wire.MaxThinned)]
-	plan, err := p.Plan(ctx, Run{Thinning: wire.Thinning{KeepAtLeast: q.KeepAtLeast, Bases: bases}}, measure)
+	plan, err := p.Plan(ctx, Run{KeepAtLeast: q.KeepAtLeast, Bases: bases}, measure)
 	if err != nil {
 		return Forecast{}, err
 	}

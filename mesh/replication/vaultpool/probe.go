@@ -235,7 +235,7 @@ func (v *Vault) announce(before pools.View) {
 func (v *Vault) View() pools.View {
 	state, status := v.State(), v.Status()
 	view := pools.View{
-		Place: pools.Place{Name: v.PoolName(), Path: string(state.Location)}, UUID: state.poolUUID(), State: control.PoolOpen,
+		Name: v.PoolName(), Path: string(state.Location), UUID: state.poolUUID(), State: control.PoolOpen,
 		Evidence: pools.VaultEvidence{
 			Unconfirmed: !state.IsConfirmed(),
 			Unchecked:   v.set.Now().Sub(state.CheckedAt).Abs() > MaxCheckAge || v.IsSuspect(),

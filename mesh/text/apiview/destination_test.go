@@ -11,11 +11,11 @@ import (
 
 func TestDestinations(t *testing.T) {
 	open := func(name, path string) pools.View {
-		return pools.View{Place: pools.Place{Name: name, Path: path}, State: control.PoolOpen}
+		return pools.View{Name: name, Path: path, State: control.PoolOpen}
 	}
 	places := []pools.View{
 		open("system", "/"), open("tank", "/tank"), open("spare", "/mnt/spare"), open("vault/red", "/mnt/red/vault"),
-		{Place: pools.Place{Name: "vault/away", Path: "/mnt/usb/vault"}, State: control.PoolAbsent},
+		{Name: "vault/away", Path: "/mnt/usb/vault", State: control.PoolAbsent},
 	}
 	disks := []btrfs.FileSystem{
 		{Path: "/", Type: "btrfs", Device: "/dev/sda2", IsSystem: true},

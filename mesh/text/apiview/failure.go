@@ -18,7 +18,7 @@ func (svc *Service) failureOf(t state.Task, lag time.Duration, isLagKnown bool) 
 		return nil
 	}
 	failure := &control.TaskFailure{Run: t.FailedRun, Code: failed.Code}
-	atRest := state.Task{Settings: t.Settings, Enabled: true, Progress: state.Progress{Failures: 1}}
+	atRest := state.Task{Settings: t.Settings, Enabled: true, Failures: 1}
 	failure.State, failure.Reason = TaskState(atRest, false, lag, isLagKnown, &failed, plan.Step{})
 	if e := svc.Run(failed).Error; e != nil {
 		failure.Hints = e.Hints

@@ -12,10 +12,8 @@ import (
 func (svc *Service) PlaceProgress(p progress.Place) control.PlaceProgress {
 	return control.PlaceProgress{
 		Source: svc.Name(), Appliance: svc.Peers.NameOf(p.Target.Appliance), Pool: p.Target.Pool, Paused: p.Paused,
-		Progress: control.Progress{
-			FirstCopy: p.FirstCopy, Running: p.Running, Waiting: p.Waiting, Unmeasured: p.Unmeasured, StartedAt: p.StartedAt,
-			DoneBytes: p.DoneBytes, TotalBytes: p.TotalBytes, BytesPerSecond: p.BytesPerSecond, RemainingSeconds: p.Remaining.Seconds(),
-		},
+		FirstCopy: p.FirstCopy, Running: p.Running, Waiting: p.Waiting, Unmeasured: p.Unmeasured, StartedAt: p.StartedAt,
+		DoneBytes: p.DoneBytes, TotalBytes: p.TotalBytes, BytesPerSecond: p.BytesPerSecond, RemainingSeconds: p.Remaining.Seconds(),
 	}
 }
 

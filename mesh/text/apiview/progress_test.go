@@ -9,9 +9,9 @@ import (
 
 func TestIncomingProgress_HasOneEntryForEachPlace(t *testing.T) {
 	sending := func(source string, place *control.PlaceProgress) control.MeshTask {
-		return control.MeshTask{Appliance: source, Task: control.Task{Target: "nas-b", TargetPool: "tank", PlaceProgress: place}}
+		return control.MeshTask{Appliance: source, Target: "nas-b", TargetPool: "tank", PlaceProgress: place}
 	}
-	reported := &control.PlaceProgress{Progress: control.Progress{Running: 2, Waiting: 3, DoneBytes: 100, TotalBytes: 900}}
+	reported := &control.PlaceProgress{Running: 2, Waiting: 3, DoneBytes: 100, TotalBytes: 900}
 	outdated := sending("silent", reported)
 	outdated.AsOf = time.Now()
 	got := IncomingProgress("nas-b", []control.MeshTask{
@@ -23,7 +23,7 @@ func TestIncomingProgress_HasOneEntryForEachPlace(t *testing.T) {
 	if sum := TotalProgress(got); sum.DoneBytes != 200 || sum.TotalBytes != 1800 {
 		t.Errorf("the total is %+v", sum)
 	}
-	if sum := TotalProgress([]control.PlaceProgress{{Paused: true, Progress: control.Progress{Waiting: 1}}}); sum != nil {
+	if sum := TotalProgress([]control.PlaceProgress{{Paused: true, Waiting: 1}}); sum != nil {
 		t.Errorf("without an active run: %+v", sum)
 	}
 }

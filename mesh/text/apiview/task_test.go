@@ -50,7 +50,7 @@ func TestTaskState(t *testing.T) {
 		"late":             {lag: time.Hour, step: next, want: control.StateLate, why: "next in 5m"},
 		"almost late":      {lag: 15 * time.Minute, step: next, want: control.StateOK},
 	} {
-		task := state.Task{Settings: control.TaskSettings{EverySeconds: 600}, Enabled: !c.disabled, Progress: state.Progress{Failures: c.failures}}
+		task := state.Task{EverySeconds: 600, Enabled: !c.disabled, Failures: c.failures}
 		got, why := TaskState(task, c.running, c.lag, !c.unknown, c.last, c.step)
 		if got != c.want || why.String() != c.why {
 			t.Errorf("%s: %s %q, want %s %q", name, got, why, c.want, c.why)

@@ -106,7 +106,7 @@ func TestRestoreTestOverdue(t *testing.T) {
 func taskWithLag(share, target string, lag float64) control.Task {
 	t := control.Task{
 		Name: share + "-" + target, Share: share, Pool: "tank", Target: target, TargetPool: "usb", Enabled: true, State: control.StateOK,
-		TaskSettings: control.TaskSettings{EverySeconds: 300},
+		EverySeconds: 300,
 	}
 	if lag > 0 {
 		t.LagSeconds = &lag

@@ -26,27 +26,26 @@ func TestHealthConditions(t *testing.T) {
 			Space: roomy, Devices: []btrfs.Device{{ID: 1, Path: "/dev/sda"}},
 			Options: []string{"rw", "noatime"},
 		}, false, ""},
-		"read-only, and not in use": {btrfs.Health{Space: btrfs.Space{ReadOnly: true}}, true, ""},
+		"read-only, and not in use": {btrfs.Health{ReadOnly: true}, true, ""},
 		"read-only": {
-			btrfs.Health{Space: btrfs.Space{ReadOnly: true}, Options: []string{"ro"}},
+			btrfs.Health{ReadOnly: true, Options: []string{"ro"}},
 			false,
 			"degraded: pool tank is mounted read-only: nothing can be received into it or sent from it. | sudo mount -o remount,rw /mnt/tank",
 		},
 		"read-only after an error": {
-			btrfs.Health{Space: btrfs.Space{ReadOnly: true}, Aborted: true},
+			btrfs.Health{ReadOnly: true, Aborted: true},
 			true,
 			"critical: the kernel made pool tank read-only after an error; nothing can be written to it until it is mounted again. | sudo dmesg | grep BTRFS | sudo umount /mnt/tank && sudo mount /mnt/tank",
 		},
 		"rescue": {
-			btrfs.Health{Space: btrfs.Space{ReadOnly: true}, Options: []string{"ro", "rescue=nologreplay:ignorebadroots"}},
+			btrfs.Health{ReadOnly: true, Options: []string{"ro", "rescue=nologreplay:ignorebadroots"}},
 			false,
 			"degraded: pool tank is mounted with rescue options: it is read-only, and corruption is not detected. | sudo umount /mnt/tank && sudo mount /mnt/tank",
 		},
 		"missing disk": {
-			btrfs.Health{Space: btrfs.Space{
+			btrfs.Health{
 				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
-				Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}},
-			}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}}},
+				Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}}},
 			false,
 			"critical: disk 2 of pool tank is missing: if another one fails, data is lost. | when it is connected again: sudo umount /mnt/tank && sudo mount /mnt/tank && sudo btrfs scrub start /mnt/tank | if it has failed: sudo btrfs replace start -B 2 /dev/NEW-DISK /mnt/tank && sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},
@@ -56,10 +55,9 @@ func TestHealthConditions(t *testing.T) {
 			"degraded: disk 2 of pool tank (/dev/sdb) counted errors: write 2, corruption 1. | sudo btrfs scrub start /mnt/tank | once it is repaired: sudo btrfs device stats -z /mnt/tank",
 		},
 		"written while a disk was missing": {
-			btrfs.Health{Space: btrfs.Space{
+			btrfs.Health{
 				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
-				Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}},
-			}},
+				Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}}},
 			false,
 			"degraded: part of the metadata of pool tank is stored as single, which has less redundancy than the rest, raid1. | sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},
@@ -70,10 +68,9 @@ func TestHealthConditions(t *testing.T) {
 		},
 		"system chunk during a conversion": {btrfs.Health{Space: replaced, BalanceRunning: true}, false, ""},
 		"empty chunks after a replacement": {
-			btrfs.Health{Space: btrfs.Space{
+			btrfs.Health{
 				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
-				Leftovers: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}},
-			}},
+				Leftovers: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}}},
 			false,
 			"note: pool tank has empty single chunks beside its raid1 ones; nothing is at risk. | sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},
@@ -88,12 +85,12 @@ func TestHealthConditions(t *testing.T) {
 			"degraded: pool tank is mounted with nobarrier: a power cut can destroy it. | sudo mount -o remount,barrier /mnt/tank",
 		},
 		"no room for metadata": {
-			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Data: tib}},
+			btrfs.Health{Total: 4 * tib, Data: tib},
 			false,
 			"critical: pool tank is out of metadata space, although 1.0 TiB are free for data. | delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 /mnt/tank | if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE /mnt/tank",
 		},
 		"nearly full": {
-			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Free: tib / 8}},
+			btrfs.Health{Total: 4 * tib, Free: tib / 8},
 			false,
 			"degraded: pool tank has 128.0 GiB free; nothing is received into its last 5%. | sudo btrfs filesystem usage /mnt/tank",
 		},

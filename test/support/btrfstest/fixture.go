@@ -74,11 +74,10 @@ func (b *fixture) snapshot(share btrfs.Share, task string) btrfs.Snapshot {
 // spec returns the receive.Spec for a new run that sends snap relative to parent.
 func (b *fixture) spec(share btrfs.Share, snap btrfs.Snapshot, parent btrfs.UUID) receive.Spec {
 	b.run++
-	return receive.Spec{Subject: receive.Subject{
+	return receive.Spec{
 		Source: suiteSource, SourceName: "attic", Share: share.Name, ShareUUID: share.UUID, Task: snap.Tasks[0],
 		Run:      b.run,
-		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent,
-	}}
+		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent}
 }
 
 func (b *fixture) stream(snap, parent btrfs.UUID) []byte {

@@ -194,11 +194,9 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 	about := s.Subject
 	about.Taken = about.Taken.UTC()
 	got := receive.Received{
-		Sidecar: receive.Sidecar{
-			Schema: 1, Subject: about, Received: r.after(wallclock.Read(f.clock)),
-			StreamBytes: bytes,
-		},
-		Dir: r.dirName(s.Taken.UTC()), ID: v.id, UUID: v.uuid, ReadOnly: true,
+		Schema: 1, Subject: about, Received: r.after(wallclock.Read(f.clock)),
+		StreamBytes: bytes,
+		Dir:         r.dirName(s.Taken.UTC()), ID: v.id, UUID: v.uuid, ReadOnly: true,
 	}
 	r.snapshots = append(r.snapshots, got)
 	return got, nil

@@ -166,7 +166,7 @@ func PairNodes(a, b *Member) {
 func (m *Member) Add(share string, to *Member, every int64) string {
 	m.T.Helper()
 	return m.AddWith(control.AddTask{
-		Share: share, To: to.Name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: every},
+		Share: share, To: to.Name, Pool: "tank", EverySeconds: every,
 	})
 }
 

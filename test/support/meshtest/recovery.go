@@ -215,7 +215,7 @@ func (m *Member) CopyToNewDisk(shares ...string) {
 // AdoptCopies runs pool adopt --copied.
 func (m *Member) AdoptCopies(dry bool) control.PoolAdoption {
 	m.T.Helper()
-	adoption, err := m.AdoptPool(m.Ctx(), control.AdoptPool{Pool: "tank", Copied: true, Dry: control.Dry{DryRun: dry}})
+	adoption, err := m.AdoptPool(m.Ctx(), control.AdoptPool{Pool: "tank", Copied: true, DryRun: dry})
 	m.Check(err)
 	return adoption
 }

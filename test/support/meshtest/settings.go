@@ -195,7 +195,7 @@ func (m *Member) AddToSecondPool(b *Member) string {
 	_, err := b.AllowPool(b.Ctx(), control.AllowPool{Pool: "usb", Appliance: m.Name})
 	b.Check(err)
 	task := m.AddWith(control.AddTask{
-		Share: "photos", To: b.Name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
+		Share: "photos", To: b.Name, Pool: "usb", EverySeconds: 3600,
 	})
 	time.Sleep(5 * time.Second)
 	return task

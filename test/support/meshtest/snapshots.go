@@ -59,7 +59,7 @@ func (m *Member) WantKeptBy(share, want string) {
 
 func (m *Member) Pin(share string, seconds int64) string {
 	m.T.Helper()
-	pinned, err := m.PinSnapshot(m.Ctx(), control.PinSnapshot{Share: share, Snapshot: "latest", PinTerms: control.PinTerms{ForSeconds: seconds}})
+	pinned, err := m.PinSnapshot(m.Ctx(), control.PinSnapshot{Share: share, Snapshot: "latest", ForSeconds: seconds})
 	m.Check(err)
 	return pinned.Snapshots[0]
 }

@@ -72,7 +72,7 @@ func (s *sim) pickRules() string {
 }
 
 func (s *sim) addDisk() bool {
-	req := control.Protect{SetPolicy: control.SetPolicy{To: []string{s.at.Name() + ":" + USB}}}
+	req := control.Protect{To: []string{s.at.Name() + ":" + USB}}
 	req.Set.AwaySeconds = new(int64(14 * 24 * 3600))
 	s.note(s.at, "protect --to %s", req.To)
 	s.must(errorOf(call(s.t.Context(), s.at, control.RouteProtect, "", req)))

@@ -37,7 +37,7 @@ func (c *command) shareNames() []string {
 // execProtect expects a repetition to change nothing.
 func (s *sim) execProtect(ctx context.Context, c command) error {
 	n := c.on
-	req := control.Protect{Names: c.shareNames(), SetPolicy: control.SetPolicy{Copies: c.copies, Set: patchOf(c)}}
+	req := control.Protect{Names: c.shareNames(), Copies: c.copies, Set: patchOf(c)}
 	if c.to != "" {
 		req.To = []string{c.to}
 	}

@@ -71,7 +71,7 @@ func declaredOperation(n ast.Node) (string, bool) {
 
 func TestLine_IsIndependentOfEarlierLines(t *testing.T) {
 	choices := func(lines ...uint64) (number uint64, name string) {
-		s := &sim{Config: Config{Script: &Script{Seed: 7}}}
+		s := &sim{Script: &Script{Seed: 7}}
 		for _, l := range lines {
 			s.beginLine(l)
 			number = s.random.Uint64()

@@ -74,9 +74,9 @@ func (s *sim) readVault(n *node, pools volumes) (list volumes) {
 	for _, stored := range n.vault.snapshots {
 		s.downloads[stored.downloadOrigin()] = stored.Origin
 		d := btrfstest.Dumped{
-			Subvolume: btrfs.Subvolume{ID: uint64(stored.Received.UnixNano()), UUID: stored.Local, ReceivedUUID: stored.Origin, ReadOnly: true},
-			Path:      path.Join(btrfs.DirName, stored.Share, btrfs.SnapshotName(stored.Taken)),
-			Files:     stored.files, Replica: stored.Share + "@" + n.Name(), ShareUUID: stored.ShareUUID,
+			ID: uint64(stored.Received.UnixNano()), UUID: stored.Local, ReceivedUUID: stored.Origin, ReadOnly: true,
+			Path:  path.Join(btrfs.DirName, stored.Share, btrfs.SnapshotName(stored.Taken)),
+			Files: stored.files, Replica: stored.Share + "@" + n.Name(), ShareUUID: stored.ShareUUID,
 		}
 		if stored.damage == nil {
 			list = append(list, s.identifyIgnoring(d, at))

@@ -100,7 +100,7 @@ func TestJudgeBenchmark(t *testing.T) {
 }
 
 func TestReport_CostsOverBudgetFailNothing(t *testing.T) {
-	done := result{job: job{dir: "p", mode: plainMode}}
+	done := result{dir: "p", mode: plainMode}
 	for seconds := 1.0; seconds <= 11; seconds++ {
 		name := fmt.Sprint("Test", seconds)
 		done.tests = append(done.tests, name)
