@@ -18,6 +18,25 @@ func (r Replica) Usage() int64 {
 	return max(sum, largest) // the sum is too low if older sidecars record no size
 }
 
+// UsageWith is like Usage, with some bins. Those from after the oldest snapshot may have the same data as the snapshots, so
+// together with these they count for at most that snapshot and the streams since.
+func (r Replica) UsageWith(bins []Bin) int64 {
+	usage := r.Usage()
+	if len(r.Snapshots) == 0 {
+		return usage
+	}
+	oldest := &r.Snapshots[0]
+	var earlier, later int64
+	for _, bin := range bins {
+		if bin.Day.Before(oldest.Received) {
+			earlier += bin.Bytes
+		} else {
+			later += bin.Bytes
+		}
+	}
+	return earlier + max(usage, min(usage+later, oldest.SizeBytes+r.totalBytes()-oldest.TotalBytes))
+}
+
 // totalBytes returns the length of all streams that r has received.
 func (r Replica) totalBytes() int64 {
 	if len(r.Snapshots) == 0 {

@@ -79,7 +79,7 @@ func (h *history) wasGoneBefore(ctx context.Context, seen sighting, since time.T
 func (h *history) firstTimeAfter(s *snapshot, counts func(next *snapshot) bool) time.Time {
 	position, _ := slices.BinarySearchFunc(h.snapshots, s, newestFirst)
 	for _, next := range slices.Backward(h.snapshots[:position]) {
-		isAccepted := !next.isUnfinished() && !h.isRejected(next)
+		isAccepted := !next.isBatch && !next.isUnfinished() && !h.isRejected(next)
 		if isAccepted && !next.isBackdated && counts(next) {
 			return next.taken
 		}

@@ -101,13 +101,13 @@ func (h *history) partFinder(s *snapshot) func(name string) string {
 
 // chooseEnds returns the snapshots to compare. At least one has the requested directory.
 func (h *history) chooseEnds(ctx context.Context, req fileapi.DiffSnapshots) (from, to *snapshot, err error) {
-	if from, err = h.choose(req.From); err != nil {
+	if from, err = h.chooseWhole(req.From); err != nil {
 		return nil, nil, err
 	}
 	h.needChoice(cmp.Or(req.From, "latest"), from)
 	if req.To == "" {
 		to = h.present()
-	} else if to, err = h.choose(req.To); err != nil {
+	} else if to, err = h.chooseWhole(req.To); err != nil {
 		return nil, nil, err
 	}
 	if !to.isLive() {

@@ -26,6 +26,7 @@ type Disk struct {
 	Replicas []receive.Replica
 
 	claims []NameClaim
+	bins   map[string][]receive.Bin // by the path of their replica
 	target *receive.Target
 }
 
@@ -54,7 +55,13 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 		reason := fmt.Sprintf("a renamed share may appear under its former name: %v", err)
 		problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: phrase.Of(reason)})
 	}
-	return &Disk{Pool: pool, Replicas: replicas, claims: claims, target: target}, nil
+	bins := map[string][]receive.Bin{}
+	for _, r := range replicas {
+		if bins[r.Path], err = target.Bins(ctx, r); err != nil {
+			problem.NoteSilence(ctx, problem.Silence{Appliance: string(OnDisk), Pool: dir, Reason: phrase.Cause(err)})
+		}
+	}
+	return &Disk{Pool: pool, Replicas: replicas, claims: claims, bins: bins, target: target}, nil
 }
 
 // precedesMassChange reports whether a snapshot is the last one before an unacknowledged mass change.
@@ -114,7 +121,7 @@ func (d *Disk) Backup() *Backup {
 		for i, record := range d.Records(r) {
 			store.AddReceived(r.Snapshots[i], record)
 		}
-		return store
+		return WithBins(store, &LocalBins{Owner: r.Path, Bins: d.bins[r.Path], Open: d.Pool.OpenUUID})
 	}
 	b.BeforeMassChange = d.beforeMassChange
 	return b

@@ -127,7 +127,7 @@ func (h *history) knowsAllBetween(first, last *snapshot) bool {
 	for i := slices.Index(h.snapshots, last); i < slices.Index(h.snapshots, first); i++ {
 		newer := h.snapshots[i].record
 		older := h.snapshots[i+1].record
-		isNumbered := newer.Share == older.Share && older.Provenance.Sequence != 0
+		isNumbered := newer.Share == older.Share && older.Provenance.Sequence != 0 && !h.snapshots[i].isBatch
 		if !isNumbered || newer.Provenance.Sequence != older.Provenance.Sequence+1 {
 			return false
 		}

@@ -133,6 +133,7 @@ type snapshot struct {
 	age     int       // its position in the history, in which the newest has the lowest
 	holders []*holder // cheapest first
 
+	isBatch     bool            // it has only deleted files
 	isBackdated bool            // see markBackdated
 	isEditNoted bool            // see provesAbsence
 	hasTag      map[string]bool // by directory; see isIgnoredIn
@@ -246,7 +247,7 @@ func (h *history) choose(text string) (*snapshot, error) {
 	if len(h.snapshots) == 0 {
 		return nil, h.notFound()
 	}
-	finished := h.finishedSnapshots()
+	finished := wholeSnapshots(h.finishedSnapshots())
 	if len(finished) == 0 {
 		return nil, onlyUnfinished(h.subject(), h.snapshots[0])
 	}
@@ -270,6 +271,15 @@ func (h *history) choose(text string) (*snapshot, error) {
 // finishedSnapshots returns the snapshots that may be restored without being named, newest first.
 func (h *history) finishedSnapshots() []*snapshot {
 	return slices.DeleteFunc(slices.Clone(h.snapshots), (*snapshot).isUnfinished)
+}
+
+// chooseWhole is like choose, but refuses a batch.
+func (h *history) chooseWhole(text string) (*snapshot, error) {
+	s, err := h.choose(text)
+	if err == nil && s.isBatch {
+		return nil, onlyDeletedFiles(h.subject(), s)
+	}
+	return s, err
 }
 
 // named returns the snapshot that has a name in one of its holders, or nil.
@@ -297,7 +307,7 @@ func (h *history) notFound() error {
 func (b *Browser) Snapshots(ctx context.Context, req fileapi.FileRequest) ([]fileapi.FileSnapshot, error) {
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []fileapi.FileSnapshot, _ error) {
 		h.needAll()
-		for _, s := range h.snapshots {
+		for _, s := range wholeSnapshots(h.snapshots) {
 			list = append(list, s.describe())
 		}
 		return list, nil

@@ -29,23 +29,26 @@ type shelf struct {
 	share    Share
 	listings []listing           // cheapest first
 	merged   []model.Snapshot    // oldest first
+	batches  []model.Snapshot    // of deleted files, in no order
 	rejected map[btrfs.UUID]bool // see model.Rejected
 }
 
 // withLiveState returns the snapshots, followed by a record of the live share if it has been rolled back.
 func (s *shelf) withLiveState() []model.Snapshot {
+	history := withBatches(s.merged, s.batches)
 	if s.share.Rollback.To.IsZero() {
-		return s.merged
+		return history
 	}
 	live := model.Snapshot{Share: s.share.Subvolumes[0], Provenance: model.Provenance{Rollback: s.share.Rollback}}
-	return append(slices.Clone(s.merged), live)
+	return append(slices.Clone(history), live)
 }
 
 // listing is the answer of one location.
 type listing struct {
 	Location
 	snapshots []model.Snapshot // the readable ones, in commit order
-	skipped   []string         // reasons for leaving out the others
+	batches   []model.Snapshot
+	skipped   []string // reasons for leaving out the others
 }
 
 func newLibrary(ctx context.Context, b *Browser) *library {
@@ -77,11 +80,14 @@ func (l *listing) read(ctx context.Context) {
 	}
 	for _, s := range list {
 		record, err := s.record()
-		if err != nil {
+		switch {
+		case err != nil:
 			l.skipped = append(l.skipped, skipReason(s.Name, err.Error()).String())
-			continue
+		case s.Batch:
+			l.batches = append(l.batches, record)
+		default:
+			l.snapshots = append(l.snapshots, record)
 		}
-		l.snapshots = append(l.snapshots, record)
 	}
 	model.MarkPrecedesFilter(len(l.snapshots), func(i int) *model.Snapshot { return &l.snapshots[i] })
 }
@@ -95,6 +101,7 @@ func (l *library) shelfOf(share Share) *shelf {
 	for _, at := range s.listings {
 		l.needsLate = l.needsLate || (at.Takes && at.isLate()) // the live share is unknown too
 		histories = append(histories, at.snapshots)
+		s.batches = append(s.batches, at.batches...)
 	}
 	s.merged = model.MergeFor(cmp.Or(share.Subvolumes...), histories...)
 	s.rejected = model.Rejected(s.withLiveState())

@@ -91,7 +91,7 @@ func (b *Browser) Find(ctx context.Context, req fileapi.FindFiles) (fileapi.File
 		}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err == nil {
-			found, err = h.withParts(ctx, found, h.parts(h.snapshots, true, nesting.Options{}), q)
+			found, err = h.withParts(ctx, found, h.partsOverTime(h.snapshots, nesting.Options{}), q)
 		}
 		h.needAll()
 		list := h.page(found, limit, nil)

@@ -125,17 +125,9 @@ func (l *Local) Stat(ctx context.Context, q StatQuery) ([]Match, error) {
 	}
 	var matches []Match
 	for _, origin := range q.Snapshots {
-		m := Match{Snapshot: origin}
+		var m Match
 		err := l.withTree(origin, func(tree *filetree.Tree) (err error) {
-			if m.Entry, err = tree.Stat(q.Path); errors.Is(err, fs.ErrNotExist) {
-				return nil
-			}
-			if !q.Xattrs {
-				m.Entry.Xattrs = nil
-			}
-			if err == nil && q.Digest && m.Entry.IsRegular() {
-				m.Digest, err = digest(ctx, tree, q.Path)
-			}
+			m, err = statIn(ctx, tree, origin, q)
 			return err
 		})
 		switch {
@@ -148,6 +140,22 @@ func (l *Local) Stat(ctx context.Context, q StatQuery) ([]Match, error) {
 		}
 	}
 	return matches, nil
+}
+
+// statIn returns the zero Match if the tree lacks the path.
+func statIn(ctx context.Context, tree *filetree.Tree, origin btrfs.UUID, q StatQuery) (Match, error) {
+	e, err := tree.Stat(q.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Match{}, nil
+	}
+	if !q.Xattrs {
+		e.Xattrs = nil
+	}
+	m := Match{Snapshot: origin, Entry: e}
+	if err == nil && q.Digest && e.IsRegular() {
+		m.Digest, err = digest(ctx, tree, q.Path)
+	}
+	return m, err
 }
 
 // sender is the tree of a snapshot in a pool or a vault.

@@ -90,7 +90,9 @@ func (h *history) locate(ctx context.Context, at string) (chosen sighting, all [
 		}
 	}
 	all = h.stat(ctx, StatQuery{Path: h.path}, (*holder).has)
-	i := slices.IndexFunc(all, func(s sighting) bool { return want == nil || s.snapshot == want })
+	i := slices.IndexFunc(all, func(s sighting) bool {
+		return want == nil || s.snapshot == want || (want.isBatch && s.snapshot.name == want.name)
+	})
 	if i >= 0 {
 		h.needChoice(at, all[i].snapshot)
 		return all[i], all, nil

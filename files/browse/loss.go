@@ -16,9 +16,10 @@ const maxLossEntries = 200
 // rollback. The result is ordered oldest first. It is empty for a large share.
 func (b *Browser) Losses(ctx context.Context, share string, since time.Time) ([]model.Loss, error) {
 	return withHistory(ctx, b, share, "", func(h *history) (losses []model.Loss, _ error) {
-		for i := 1; i < len(h.snapshots) && !h.snapshots[i-1].taken.Before(since); i++ {
-			newest := h.snapshots[0]
-			s := h.snapshots[i]
+		states := wholeSnapshots(h.snapshots)
+		for i := 1; i < len(states) && !states[i-1].taken.Before(since); i++ {
+			newest := states[0]
+			s := states[i]
 			if s.record.Share != newest.record.Share || s.record.Provenance.Rollback != newest.record.Provenance.Rollback {
 				break
 			}

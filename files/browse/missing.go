@@ -77,9 +77,10 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 		snapshots = h.snapshotsAt(req.At, r.root.snapshot)
 	}
 	parts := r.parts
-	if req.At == "" || len(snapshots) > 1 {
-		parts = h.parts(snapshots, true, nesting.Options{AcceptDamage: true})
-		parts = append(slices.Clone(r.parts), parts...) // a part can have snapshots that are newer than the share's
+	if req.At == "" { // a part can have snapshots that are newer than the share's
+		parts = slices.Concat(r.parts, h.partsOverTime(snapshots, nesting.Options{AcceptDamage: true}))
+	} else if len(snapshots) > 1 {
+		parts = slices.Concat(r.parts, h.parts(snapshots, true, nesting.Options{AcceptDamage: true}))
 	}
 	deleted := seq.Filter(parts, func(p *part) bool {
 		return p.State == nesting.Found && req.To == "" && !h.hasEntryFor(p) && h.newPathOf(p) == ""

@@ -55,7 +55,7 @@ func isInRecycleBin(name string) bool {
 
 // destinationsOf returns the last paths of the missing files that have moved, by their former paths.
 func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing []sighting) (map[string]string, error) {
-	files := seq.Filter(missing, func(s sighting) bool { return !s.Entry.IsDir() })
+	files := seq.Filter(missing, func(s sighting) bool { return !s.Entry.IsDir() && !s.snapshot.isBatch }) // a batch has no moved file
 	if len(files) == 0 {
 		return nil, nil
 	}

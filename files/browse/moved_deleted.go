@@ -76,7 +76,7 @@ func (h *history) namesAfter(ctx context.Context, last snapshotCopy, files []sig
 // snapshotsAfter returns the later snapshots of the same holder, oldest first.
 func (h *history) snapshotsAfter(last snapshotCopy) (later []*snapshot) {
 	for _, s := range slices.Backward(h.snapshots) {
-		if s.age < last.snapshot.age && slices.Contains(s.holders, last.holder) {
+		if s.age < last.snapshot.age && !s.isBatch && slices.Contains(s.holders, last.holder) {
 			later = append(later, s)
 		}
 	}

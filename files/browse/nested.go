@@ -39,7 +39,7 @@ func (h *history) parts(outer []*snapshot, recursive bool, options nesting.Optio
 	}
 	known := map[identity]*part{}
 	var parts []*part
-	for _, s := range outer {
+	for _, s := range wholeSnapshots(outer) {
 		shift := s.holders[0].shift
 		options.Wanted = func(name string) bool {
 			at, inside := shift.fromStore(name)

@@ -104,7 +104,7 @@ func (h *history) comparerOf(s *snapshot) *holder {
 // files if only the paths are wanted that its snapshots have.
 func (h *history) newestInBoth(aspect Aspect, a, b *holder) *snapshot {
 	for _, s := range h.snapshots {
-		isInBoth := slices.Contains(s.holders, a) && slices.Contains(s.holders, b)
+		isInBoth := !s.isBatch && slices.Contains(s.holders, a) && slices.Contains(s.holders, b)
 		if isInBoth && a.hasAll(s) && (b.hasAll(s) || (aspect == Missing && !s.record.IsFiltered())) {
 			return s
 		}

@@ -44,6 +44,9 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if err != nil {
 		return tree{}, err
 	}
+	if at != "" && chosen.snapshot.isBatch && chosen.Entry.IsDir() {
+		return tree{}, onlyDeletedFiles(h.subject(), chosen.snapshot)
+	}
 	if !h.isName(at) {
 		all = slices.DeleteFunc(all, func(s sighting) bool { return s.snapshot.isUnfinished() })
 	}

@@ -107,7 +107,7 @@ func (h *history) include(s *shelf, within string) []model.Snapshot {
 		if at.Err == nil && within != h.path {
 			at.Store = shiftedStore{at.Store, at.shift}
 		}
-		for _, snap := range l.snapshots {
+		for _, snap := range slices.Concat(l.snapshots, l.batches) {
 			at.copies[snap.Origin] = snap
 		}
 		h.holders = append(h.holders, at)
@@ -119,9 +119,15 @@ func (h *history) include(s *shelf, within string) []model.Snapshot {
 func (h *history) order(histories ...[]model.Snapshot) {
 	h.snapshots = nil
 	clear(h.byOrigin)
-	for _, record := range slices.Backward(model.Merge(histories...)) {
+	whole := model.Merge(histories...)
+	isWhole := map[btrfs.UUID]bool{}
+	for _, record := range whole {
+		isWhole[record.Origin] = true
+	}
+	for _, record := range slices.Backward(withBatches(whole, h.batches())) {
 		s := &snapshot{origin: record.Origin, name: record.Name, taken: record.Taken, record: record, age: len(h.snapshots)}
 		s.hasTag = map[string]bool{}
+		s.isBatch = !isWhole[s.origin]
 		for _, at := range h.holders {
 			// A subvolume that was moved may be included twice, but its snapshot has only one place.
 			_, hasCopy := at.copies[s.origin]

@@ -40,7 +40,7 @@ const (
 // Store reads the snapshots of one share in one pool. Queries identify snapshots by origin, and
 // each costs one round trip if the pool is remote.
 type Store interface {
-	// Snapshots returns them in the order of their commits, oldest first.
+	// Snapshots returns them in the order of their commits, oldest first, followed by any batches of deleted files.
 	Snapshots(context.Context) ([]Snapshot, error)
 	// Stat returns a match for each snapshot that has the path or cannot be read.
 	Stat(context.Context, StatQuery) ([]Match, error)
@@ -66,6 +66,10 @@ type Snapshot struct {
 	Damaged      bool       `cbor:"8,keyasint,omitzero"`
 	DamagedFiles []string   `cbor:"9,keyasint,omitempty"`
 	MoreDamage   bool       `cbor:"10,keyasint,omitzero"`
+
+	// Batch means that it has only the files that the next snapshot lacked. Sequence then replaces Provenance.
+	Batch    bool   `cbor:"11,keyasint,omitzero"`
+	Sequence uint64 `cbor:"12,keyasint,omitzero"`
 }
 
 // SnapshotOf converts a record.
@@ -96,6 +100,9 @@ func (s Snapshot) record() (model.Snapshot, error) {
 	provenance, err := model.ParseProvenance(s.Provenance)
 	if err != nil {
 		return model.Snapshot{}, err
+	}
+	if s.Batch {
+		provenance = model.Provenance{Version: model.ProvenanceVersion, Sequence: s.Sequence}
 	}
 	damage := model.Damage{Confirmed: s.Damaged, Suspected: s.Suspect, Files: s.DamagedFiles, More: s.MoreDamage}
 	return model.Snapshot{

@@ -88,7 +88,7 @@ func (t tree) checkDiffers(ctx context.Context, dest destination, req fileapi.Re
 func (t tree) compareDir(ctx context.Context) (unchanged bool, previous *snapshot, err error) {
 	h := t.history
 	earlier := slices.DeleteFunc(slices.Clone(h.snapshots[slices.Index(h.snapshots, t.root.snapshot)+1:]), (*snapshot).isUnfinished)
-	earlier = slices.DeleteFunc(earlier, h.isRejected)
+	earlier = slices.DeleteFunc(wholeSnapshots(earlier), h.isRejected)
 	for _, content := range t.contents {
 		if content.history.share.Dir == "" {
 			return false, nil, nil

@@ -108,7 +108,7 @@ func (h *history) snapshotsAt(text string, chosen *snapshot) []*snapshot {
 	if h.isName(text) {
 		return list
 	}
-	for _, s := range h.finishedSnapshots() {
+	for _, s := range wholeSnapshots(h.finishedSnapshots()) {
 		if s.age > chosen.age && h.isSaved(list[len(list)-1]) && !h.isRejected(s) {
 			list = append(list, s)
 		}

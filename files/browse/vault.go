@@ -18,6 +18,8 @@ type VaultSnapshot struct {
 	Snapshot
 	Root format.ID // the tree of its snapshot file
 	Path string    // of the share within Root, such as "/photos/raw"
+
+	dir *stored.Node // replaces Root and Path in a batch
 }
 
 // Vault is a Store on a repository. Each query takes one read session.
@@ -47,6 +49,9 @@ func (v *Vault) open(ctx context.Context, r *repo.Reader, origin btrfs.UUID) (*s
 	s, found := v.readable[origin]
 	if !found {
 		return nil, fmt.Errorf("snapshot %s is no longer available", origin)
+	}
+	if s.dir != nil {
+		return stored.At(r, *s.dir), nil
 	}
 	return stored.Open(ctx, r, s.Root, s.Path)
 }

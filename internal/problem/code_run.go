@@ -15,7 +15,7 @@ var (
 	CodeQuotaExceeded = declare("quota_exceeded", ExitTransfer, "a grant's quota or a btrfs quota is used up",
 		says("{source} has used {used} granted in "+phrase.Place("{target}", "{pool}")+"; this run needs ~{need}.",
 			hint.PoolAllow.For("{pool}", "{source}").With("--quota", "{enough}").On("{target}"),
-			thinTask, thinPolicy, askTask, askPolicy),
+			cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy),
 		says("a btrfs quota in pool {full} on {source} is used up: there is no room for a snapshot of {share}.", hint.Space),
 		says(phrase.Place("{target}", "{pool}")+": {why}.", hint.PoolList.With("--on", "{target}")))
 
@@ -23,29 +23,29 @@ var (
 
 	CodeNoSpace = declare("no_space", ExitTransfer, "the source or target pool is full",
 		says("vault {vault} is full: the first copy of {first_copy} does not fit. Give it more room, or leave out some shares.",
-			thinTask, thinPolicy, askTask, askPolicy,
+			cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy,
 			hint.VaultList,
 			hint.Space.AsRoot().For("{first_copy}")),
-		says("vault {vault} is full.", thinTask, thinPolicy, askTask, askPolicy, hint.VaultList, hint.VaultPrune.For("{vault}")),
+		says("vault {vault} is full.", cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy, hint.VaultList, hint.VaultPrune.For("{vault}")),
 		says("there is not enough space to restore {restoring}.", hint.Space, hint.Shell("df -h %s", "{dir}")),
 		says(phrase.Place("{target}", "{pool}")+" has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent. The "+
 			"first copy of {first_copy} does not fit.\n"+
 			"replicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
-			thinTask, thinPolicy, askTask, askPolicy,
+			cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}"),
 			hint.Space.AsRoot().For("{first_copy}").On("{source}")),
 		says(phrase.Place("{target}", "{pool}")+": {why}. The first copy of {first_copy} does not fit.\n"+
 			"replicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
-			thinTask, thinPolicy, askTask, askPolicy,
+			cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}"),
 			hint.Space.AsRoot().For("{first_copy}").On("{source}")),
 		says(phrase.Place("{target}", "{pool}")+" has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent.\n"+
 			"replicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
-			thinTask, thinPolicy, askTask, askPolicy,
+			cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}")),
 		says("pool {full} on {source} is full: there is no room for a snapshot of {share}.", hint.Space),
 		says(phrase.Place("{target}", "{pool}")+": {why}.\nreplicas use {replicas}, including {own} from {source}; the rest is local data of {target}",
-			thinTask, thinPolicy, askTask, askPolicy,
+			cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy,
 			hint.Space.On("{target}")))
 
 	CodeNoCommonSnapshot = declare("no_common_snapshot", ExitTransfer, "an incremental transfer is impossible",
@@ -100,6 +100,15 @@ var (
 	askTask    = askAboutThinning(hint.TaskEdit.For("{unmeasured_task}"))
 	askPolicy  = askAboutThinning(hint.PolicyEdit.For("{unmeasured_policy}"))
 )
+
+// cut returns one of the deletions that together make room, with the least loss.
+func cut(n string) hint.Hint {
+	deletion := hint.SnapshotDelete.For("{cut"+n+"}").With("--before", "{before"+n+"}").On("{holder}")
+	if n == "0" {
+		return deletion.Intro("to make room with the smallest loss")
+	}
+	return deletion.Intro("and")
+}
 
 func thin(edit hint.Hint) hint.Hint {
 	return edit.With("--when-full", "thin").Intro("to stay current by deleting the oldest snapshots")

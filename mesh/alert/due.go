@@ -95,12 +95,12 @@ func reportsOf(c control.Cause, open map[control.CauseID]state.AlertDelivery) []
 // allows reports whether an alert about c is due, if its news has been known since the given time.
 func (now moment) allows(c control.Cause, since time.Time) bool {
 	switch {
-	case c.Level == control.Note, c.Expected, isSnoozed(c):
+	case c.Level == control.Note && c.Code != warncode.PlaceThinned, c.Expected, isSnoozed(c):
 		return false
 	case c.Level == control.Critical, c.Urgent:
 		return true
 	}
-	hasLasted := now.at.Sub(since) >= gracePeriod || c.Code == warncode.HookFailed // no outage, so waiting cannot end it
+	hasLasted := now.at.Sub(since) >= gracePeriod || c.Code == warncode.HookFailed || c.Level == control.Note // waiting cannot end these
 	return !now.quiet && hasLasted
 }
 

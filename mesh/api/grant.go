@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/btrfs/receive"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/commands/pooladmin"
 	"btrmesh/mesh/core/control"
@@ -65,7 +64,7 @@ func (a *API) grantee(given string, allMembers bool) (state.Peer, error) {
 }
 
 // addGrants shows the stored grants of a pool, and those that follow from a grant for all members.
-func (a *API) addGrants(shown *control.Pool, stored []state.Grant, replicas []receive.Replica) error {
+func (a *API) addGrants(shown *control.Pool, stored []state.Grant, replicas []pools.Stock) error {
 	withUsage := func(g state.Grant) control.Grant {
 		return a.svc.View.Grant(g, apiview.Bytes(pools.UsedBy(replicas, g.Peer.String())))
 	}

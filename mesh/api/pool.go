@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
@@ -46,9 +45,9 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 			problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: v.Path, Reason: phrase.Of(v.Problem), Hint: hint.First(v.Hints...)})
 			continue
 		}
-		var replicas []receive.Replica
+		var replicas []pools.Stock
 		v, health, unread := a.Engine.Pools.Inspect(ctx, v, func(p *pools.Pool) (err error) {
-			replicas, err = p.Replicas.Replicas(ctx)
+			replicas, err = p.Stocks(ctx)
 			return err
 		})
 		shown := control.Pool{

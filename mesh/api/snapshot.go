@@ -166,6 +166,7 @@ func (a *API) DeleteSnapshots(ctx context.Context, req control.DeleteSnapshots) 
 	}
 	shown := a.svc.View.SnapshotChange(subject.Name, change)
 	if req.DryRun {
+		shown.Warnings = append(shown.Warnings, a.movedFileWarnings(ctx, subject.Replica, change)...)
 		shown.Plan = apiview.DeletionPlan(shown)
 		shown.Plan.Facts = append(shown.Plan.Facts, a.style().DeletedHistory(shown.History)...)
 	}

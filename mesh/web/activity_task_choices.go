@@ -34,6 +34,7 @@ func keepsWhatFits(s task.Settings) bool { return s.KeepTarget == fitsRules && s
 // fixedChoices has the settings that take one of a few words.
 var fixedChoices = map[string][]form.Option{
 	whenFullInput: {
+		{Value: "auto", Label: "Delete the oldest restore points, unless I chose the history"},
 		{Value: string(task.Stop), Label: "Stop copying, and warn me"},
 		{Value: string(task.Thin), Label: "Delete the oldest restore points"},
 	},
@@ -147,13 +148,13 @@ func (e *settingsEditor) historyChoice() *form.Field {
 	presets := form.PresetsOf(usualHistories...)
 	if !e.localOnly {
 		presets = append(presets, form.Preset{
-			Value: fitsPreset, Label: fitsLabel, Text: fitsRules, IsConditional: !e.current.Thins(),
+			Value: fitsPreset, Label: fitsLabel, Text: fitsRules, IsConditional: e.current.WhenFull != task.Thin,
 		})
 	}
 	e.history = form.AsPresetField(f, presets, normaliser(keepTargetInput), form.DescribeKeep(f.Value))
 	readRules := f.Read
 	f.Read = func(what, text string) error {
-		if e.hasChosenFits() && !e.current.Thins() {
+		if e.hasChosenFits() && e.current.WhenFull != task.Thin {
 			e.patch.WhenFull = new(task.Thin)
 		}
 		return readRules(what, text)

@@ -77,7 +77,7 @@ var holdWords = map[string]string{
 	"live": "current files", "other_subvolume": "snapshots of other tools", "newest": "the newest restore point",
 	"pinned": "pinned restore points", "before_rollback": "the state before a rollback", "guard": "the state before a mass change",
 	"protected": "restore points in use", "unsent": "restore points not yet copied", "retention": "older restore points",
-	"checkpoint": "an interrupted transfer",
+	"deleted_files": "recently deleted files", "checkpoint": "an interrupted transfer",
 }
 
 // KeptAs lists what the data of a share or copy consists of.

@@ -148,7 +148,7 @@ func (s *Server) deleteSnapshot(r *http.Request) (*form.Form, error) {
 	trial := req
 	trial.Dry = dryRun
 	if would, err := s.API.DeleteSnapshots(r.Context(), trial); err == nil { // submitting the form shows a refusal
-		intro = append(intro, s.locale().lostHistory(would.History)...)
+		intro = slices.Concat(intro, s.locale().lostHistory(would.History), would.Warnings)
 	}
 	return &form.Form{
 		Title: "Delete " + what + "?", Button: "Delete restore point", Danger: true, Intro: intro,
@@ -173,7 +173,7 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form.Form, error) {
 			would, err := s.API.DeleteSnapshots(ctx, control.DeleteSnapshots{Share: req.Share, Before: req.Before, Dry: dryRun})
 			count := quantity.Count(int64(len(would.Snapshots)), "restore point")
 			warning := "This deletes " + count + " on " + s.API.Name() + " and cannot be undone."
-			return append([]phrase.Text{phrase.Of(warning)}, s.locale().lostHistory(would.History)...), err
+			return slices.Concat([]phrase.Text{phrase.Of(warning)}, s.locale().lostHistory(would.History), would.Warnings), err
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) { return s.deleteSnapshots(ctx, req) },
 	}, nil

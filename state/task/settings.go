@@ -62,7 +62,8 @@ func (s Settings) Filter() ignore.Filter {
 // IgnoresFiles reports whether new copies leave files out.
 func (s Settings) IgnoresFiles() bool { return !s.Filter().IsZero() }
 
-// WhenFull says what a run does if it does not fit into its place. The zero value means Stop.
+// WhenFull says what a run does if it does not fit into its place. The zero value means Thin for the default history, and Stop
+// for one that the owner has chosen.
 type WhenFull string
 
 // The values of WhenFull.
@@ -71,11 +72,16 @@ const (
 	Thin WhenFull = "thin" // the run deletes the oldest snapshots there
 )
 
+// DefaultKeepTarget is the history in a place unless the owner has chosen another.
+const DefaultKeepTarget = "last=24,hourly=24,daily=14,weekly=8,monthly=6"
+
 // DefaultKeepAtLeast is the history that Thin leaves unless the owner has chosen another.
 const DefaultKeepAtLeast = "30d"
 
 // Thins reports whether a run may delete old snapshots in a full place.
-func (s Settings) Thins() bool { return s.WhenFull == Thin }
+func (s Settings) Thins() bool {
+	return s.WhenFull == Thin || (s.WhenFull == "" && s.KeepTarget == DefaultKeepTarget)
+}
 
 // MinimumHistory returns KeepAtLeast or its default.
 func (s Settings) MinimumHistory() string { return cmp.Or(s.KeepAtLeast, DefaultKeepAtLeast) }

@@ -89,8 +89,9 @@ type Have struct {
 	// incremental, and the snapshots in Offer.Known that it has. Newest first, <= 256.
 	Own []btrfs.UUID `cbor:"9,keyasint,omitempty"`
 
-	Clones bool `cbor:"10,keyasint,omitempty"`  // the target understands Begin.CloneSource
-	Thins  bool `cbor:"150,keyasint,omitempty"` // the target understands Begin.Thin
+	Clones   bool `cbor:"10,keyasint,omitempty"`  // the target understands Begin.CloneSource
+	Thins    bool `cbor:"150,keyasint,omitempty"` // the target understands Begin.Thin
+	HasQuota bool `cbor:"151,keyasint,omitempty"` // the grant may allow less than FreeBytes
 
 	Keep string `cbor:"70,keyasint,omitempty"` // the retention that the replica has had so far; empty if unknown
 

@@ -29,8 +29,7 @@ type Handler struct {
 	Store   *Store
 	Quota   int64 // bytes
 	MinKeep time.Duration
-	// ReservePercent is the part of the disk that the guest must leave free, whatever its quota.
-	ReservePercent int64
+	Reserve Reserve
 	// Failed is told about the host's own failures. The guest learns only their kind, because they may name paths.
 	Failed func(error)
 }
@@ -54,7 +53,7 @@ func (h Handler) serve(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set(rest.HeaderQuota, strconv.FormatInt(h.Quota, 10))
 	w.Header().Set(rest.HeaderUsed, strconv.FormatInt(usage.Bytes, 10))
 	if free, total, err := h.Store.files.Space(r.Context()); err == nil && total > 0 { // reading must not depend on it
-		w.Header().Set(rest.HeaderFree, strconv.FormatInt(max(free-diskReserve(total, h.ReservePercent), 0), 10))
+		w.Header().Set(rest.HeaderFree, strconv.FormatInt(max(free-h.Reserve.of(total), 0), 10))
 	}
 	w.Header().Set(rest.HeaderMinKeep, strconv.FormatInt(int64(h.MinKeep.Seconds()), 10))
 	w.Header().Set(rest.HeaderInMemory, strconv.FormatBool(backend.IsInMemory(h.Store.path)))
@@ -79,7 +78,7 @@ func (h Handler) create(w http.ResponseWriter, r *http.Request, file backend.Han
 	if r.ContentLength < 0 {
 		return fmt.Errorf("%w: an upload needs Content-Length", errBadRequest)
 	}
-	limits := Limits{Quota: h.Quota, ReservePercent: h.ReservePercent}
+	limits := Limits{Quota: h.Quota, Reserve: h.Reserve}
 	return h.Store.Create(r.Context(), file, r.ContentLength, watchedBody{r.Body, http.NewResponseController(w)}, limits)
 }
 

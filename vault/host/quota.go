@@ -25,7 +25,10 @@ const (
 )
 
 // Limits bound the uploads of a guest. See Handler.
-type Limits struct{ Quota, ReservePercent int64 }
+type Limits struct {
+	Quota   int64
+	Reserve Reserve
+}
 
 // Usage is what a guest's files are charged, in bytes.
 type Usage struct {
@@ -100,12 +103,19 @@ func (s *Store) reserve(kind backend.Kind, size, quota int64) (release func(), e
 	}, nil
 }
 
-// diskReserve returns the bytes of a disk that guests may not use.
-func diskReserve(total, percent int64) int64 { return total / 100 * percent }
+// Reserve returns the bytes of a disk that guests must leave free, whatever their quota. nil reserves none.
+type Reserve func(totalBytes int64) int64
+
+func (r Reserve) of(total int64) int64 {
+	if r == nil {
+		return 0
+	}
+	return r(total)
+}
 
 // checkFreeSpace fails if the uploads in progress would reach into the disk's reserve. As with the quota, locks are
 // exempt and packs leave some headroom.
-func (s *Store) checkFreeSpace(ctx context.Context, kind backend.Kind, reservePercent int64) error {
+func (s *Store) checkFreeSpace(ctx context.Context, kind backend.Kind, reserve Reserve) error {
 	if kind == backend.Lock {
 		return nil
 	}
@@ -113,7 +123,7 @@ func (s *Store) checkFreeSpace(ctx context.Context, kind backend.Kind, reservePe
 	if err != nil {
 		return err
 	}
-	spared := diskReserve(total, reservePercent)
+	spared := reserve.of(total)
 	if kind == backend.Pack {
 		spared += min(spared/headroomDivisor, maxHeadroom)
 	}

@@ -139,7 +139,7 @@ func (s *Store) Create(ctx context.Context, h backend.Handle, size int64, conten
 			return err
 		}
 		defer release()
-		if err := s.checkFreeSpace(ctx, h.Kind, limits.ReservePercent); err != nil {
+		if err := s.checkFreeSpace(ctx, h.Kind, limits.Reserve); err != nil {
 			return err
 		}
 		temp := path.Join(incomingDir, rand.Text())

@@ -31,8 +31,9 @@ func withServer(t *testing.T, serve func(n int64, w http.ResponseWriter, r *http
 		var requests atomic.Int64
 		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(requests.Add(1), w, r) })}
 		listener := network.Listen(netip.MustParseAddrPort(address))
-		go server.Serve(listener) //nolint:errcheck // ends with Close
-		defer server.Close()      //nolint:errcheck // cannot fail
+		defer time.Sleep(time.Second) // the server lingers after it has refused a body
+		go server.Serve(listener)     //nolint:errcheck // ends with Close
+		defer server.Close()          //nolint:errcheck // cannot fail
 		dial := network.Dialer(netip.MustParseAddr("198.51.100.1"))
 		test(t.Context(), New(Config{
 			URL: &url.URL{Scheme: "http", Host: address, Path: "/"}, Login: Login{"owner", "secret"},

@@ -48,6 +48,9 @@ func Open(ctx context.Context, blobs Blobs, root format.ID, path string) (*Tree,
 	return &Tree{blobs: blobs, root: *n}, nil
 }
 
+// At returns the tree below a directory node.
+func At(blobs Blobs, dir Node) *Tree { return &Tree{blobs: blobs, root: dir} }
+
 // Root returns the node of the directory ".".
 func (t *Tree) Root() Node { return t.root }
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/quantity"
 	membership "btrmesh/mesh/cluster/member"
@@ -133,8 +132,8 @@ func (svc *Service) poolFor(ctx context.Context, v pools.View, peer certs.ID, gr
 	info.Free = space.Free
 	info.Profile = space.EffectiveProfile()
 	if i >= 0 && err == nil {
-		var replicas []receive.Replica
-		replicas, err = p.Replicas.Replicas(ctx)
+		var replicas []pools.Stock
+		replicas, err = p.Stocks(ctx)
 		info.Grant.Used = pools.UsedBy(replicas, peer.String())
 		for _, r := range replicas {
 			if r.Source == peer.String() && r.Promoted != nil {

@@ -361,8 +361,15 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 	if err != nil {
 		return nil, err
 	}
+	bins, err := pool.Bins(ctx, replica)
+	if err != nil {
+		return nil, err
+	}
+	for _, bin := range bins {
+		c.onClose(c.Catalog.InUse.Acquire(bin.UUID))
+	}
 	if model.IsVault(pool.Name) {
-		return c.vaultStore(pool.Name, entries)
+		return c.vaultStore(pool.Name, replica.Share, entries)
 	}
 	for _, e := range entries {
 		store.AddReceived(e.Received, e.Snapshot)
@@ -370,11 +377,12 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 	store.Unreadable = func(ctx context.Context, origin btrfs.UUID, path string) {
 		c.NoteUnreadable(ctx, catalog.Unreadable{Pool: pool, Replica: replica, Origin: origin, Path: path})
 	}
-	return inPool(pool, store), pool.Abandoned()
+	deleted := &browse.LocalBins{Owner: pool.UUID.String() + replica.Path, Bins: bins, Open: pool.OpenUUID}
+	return inPool(pool, browse.WithBins(store, deleted)), pool.Abandoned()
 }
 
 // vaultStore returns the snapshots of a replica in a vault. Retention spares them until the request ends.
-func (c *shareIndex) vaultStore(pool string, entries []catalog.Entry) (browse.Store, error) {
+func (c *shareIndex) vaultStore(pool, key string, entries []catalog.Entry) (browse.Store, error) {
 	v, err := c.Vaults.OfPool(pool)
 	if err != nil {
 		return nil, err
@@ -382,5 +390,5 @@ func (c *shareIndex) vaultStore(pool string, entries []catalog.Entry) (browse.St
 	for _, e := range entries {
 		c.onClose(c.Catalog.InUse.Acquire(e.Local))
 	}
-	return inVault(v, v.Files(catalog.Snapshots(entries))), nil
+	return inVault(v, v.WithBins(key, v.Files(catalog.Snapshots(entries)))), nil
 }

@@ -42,6 +42,7 @@ type request struct {
 	Search    *browse.SearchQuery  `cbor:"4,keyasint,omitempty"`
 	Read      *browse.ReadQuery    `cbor:"5,keyasint,omitempty"`
 	Compare   *browse.CompareQuery `cbor:"6,keyasint,omitempty"`
+	Batches   bool                 `cbor:"7,keyasint,omitzero"` // with Snapshots: the reader can tell batches of deleted files from snapshots
 }
 
 // record is one item of a response. The last has End set.

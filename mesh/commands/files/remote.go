@@ -86,7 +86,7 @@ func (r *remoteStore) Snapshots(ctx context.Context) ([]browse.Snapshot, error) 
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("no answer within %s", listTimeout))
 	defer cancel()
 	var list []browse.Snapshot
-	err := r.call(ctx, request{Snapshots: true}, func(rec record) error {
+	err := r.call(ctx, request{Snapshots: true, Batches: true}, func(rec record) error {
 		if rec.Snapshot == nil || !validSnapshot(*rec.Snapshot) || len(list) == maxListSnapshots {
 			return errUnexpected
 		}

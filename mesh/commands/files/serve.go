@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/certs"
 	"btrmesh/files/browse"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/stream/wire"
 )
@@ -59,6 +60,7 @@ func answer(ctx context.Context, store browse.Store, req request, out recordWrit
 	switch {
 	case req.Snapshots:
 		snapshots, err = store.Snapshots(ctx)
+		snapshots = seq.Filter(snapshots, func(s browse.Snapshot) bool { return req.Batches || !s.Batch })
 	case req.Stat != nil:
 		matches, err = store.Stat(ctx, *req.Stat)
 	case req.Search != nil:

@@ -17,20 +17,21 @@ type asker[T any] func(ctx context.Context, query func(context.Context) (T, erro
 // watchedStore is a store whose lookups end even if its place does not answer.
 type watchedStore struct {
 	browse.Store
+	list    asker[[]browse.Snapshot]
 	matches asker[[]browse.Match]
 	spots   asker[[]filetree.Spot]
 }
 
 func inPool(pool *pools.Pool, store browse.Store) browse.Store {
-	return watchedStore{store, askPool[[]browse.Match](pool), askPool[[]filetree.Spot](pool)}
+	return watchedStore{store, askPool[[]browse.Snapshot](pool), askPool[[]browse.Match](pool), askPool[[]filetree.Spot](pool)}
 }
 
 func inVault(v *vaultpool.Vault, store browse.Store) browse.Store {
-	return watchedStore{store, askVault[[]browse.Match](v), askVault[[]filetree.Spot](v)}
+	return watchedStore{store, askVault[[]browse.Snapshot](v), askVault[[]browse.Match](v), askVault[[]filetree.Spot](v)}
 }
 
 func onMember(id certs.ID, store browse.Store) browse.Store {
-	return memberStore{watchedStore{store, askMember[[]browse.Match](id), askMember[[]filetree.Spot](id)}, id}
+	return watchedStore{store, askMember[[]browse.Snapshot](id), askMember[[]browse.Match](id), askMember[[]filetree.Spot](id)}
 }
 
 func askPool[T any](pool *pools.Pool) asker[T] {
@@ -68,12 +69,6 @@ func (s watchedStore) Compare(ctx context.Context, q browse.CompareQuery) ([]fil
 	return s.spots(stall.Patient(ctx), func(ctx context.Context) ([]filetree.Spot, error) { return s.Store.Compare(ctx, q) })
 }
 
-// memberStore also watches the list of snapshots, which other stores have in memory.
-type memberStore struct {
-	watchedStore
-	id certs.ID
-}
-
-func (s memberStore) Snapshots(ctx context.Context) ([]browse.Snapshot, error) {
-	return stall.Ask(ctx, s.id.String(), s.Store.Snapshots)
+func (s watchedStore) Snapshots(ctx context.Context) ([]browse.Snapshot, error) {
+	return s.list(ctx, s.Store.Snapshots)
 }

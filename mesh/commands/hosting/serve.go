@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
@@ -108,7 +109,8 @@ func (c *connection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer c.svc.MountAt(record.Directory).Hold()() // so that a shutdown notices if the request is stuck
 	failed := func(err error) { c.svc.Log.Warn("request of a guest failed", "guest", record.Name, "err", err) }
 	host.Handler{
-		Store: store, Quota: record.QuotaBytes, MinKeep: record.MinKeep, ReservePercent: pools.ReservePercent, Failed: failed,
+		Store: store, Quota: record.QuotaBytes, MinKeep: record.MinKeep, Failed: failed,
+		Reserve: func(total int64) int64 { return int64(pools.Reserve(btrfs.Space{Total: uint64(total)})) },
 	}.ServeHTTP(w, r)
 }
 

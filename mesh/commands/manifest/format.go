@@ -218,7 +218,7 @@ func (d *document) settings(s task.Settings) {
 			d.omitsAway = true
 			continue
 		}
-		if (f.Name == "when-full" && !s.Thins()) || (f.Name == "keep-at-least" && s.KeepAtLeast == "") {
+		if (f.Name == "when-full" && s.WhenFull == "") || (f.Name == "keep-at-least" && s.KeepAtLeast == "") {
 			d.omitsThinning = true
 			continue
 		}

@@ -33,6 +33,8 @@ type Change struct {
 	Gaps       []model.Gap  // the places that the change does not cover
 	Objections []Objection  // to a deletion
 	Loss       loss.Account // of a deletion
+
+	DeletedUntil time.Time // the last day whose deleted files a deletion takes, or zero
 }
 
 // PinTerms are the options of a new pin.

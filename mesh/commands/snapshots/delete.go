@@ -20,7 +20,8 @@ type Objection struct {
 	Overruled bool // the snapshot was named, and is deleted anyway
 }
 
-// Selection names one snapshot, or a time. The latter selects the snapshots before the one that was current then.
+// Selection names one snapshot, or a time. The latter selects the snapshots and the deleted files from before
+// the snapshot that was current then.
 type Selection struct{ Snapshot, Before string }
 
 // Delete deletes local snapshots with their parts. A protected snapshot is an error if it was named, and otherwise an objection.
@@ -30,7 +31,7 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 		return Change{}, problem.BadFlags("give either a snapshot or --before.")
 	}
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		selected, err := svc.selectForDeletion(ctx, s, list, which)
+		selected, bins, err := svc.selectForDeletion(ctx, pool, s, list, which)
 		if err != nil {
 			return Change{}, err
 		}
@@ -44,7 +45,7 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 			return Change{}, catalog.Explain(s.Name, refusal)
 		}
 		plan.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
-		var change Change
+		change := Change{DeletedUntil: lastDayOf(bins)}
 		for _, item := range plan.Items {
 			if item.Delete {
 				change.Snapshots = append(change.Snapshots, item.Name)
@@ -67,7 +68,10 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 		if dry {
 			return change, nil
 		}
-		return change, svc.execute(ctx, pool, removals)
+		if err := svc.execute(ctx, pool, removals); err != nil {
+			return change, err
+		}
+		return change, svc.deleteBins(ctx, pool, bins)
 	})
 }
 
@@ -83,23 +87,26 @@ func (svc *Service) execute(ctx context.Context, pool *pools.Pool, removals []re
 	return nil
 }
 
-// selectForDeletion returns the items of list that which selects.
-func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []catalog.Item, which Selection) ([]catalog.Item, error) {
+// selectForDeletion returns the items of list that which selects, and the bins.
+func (svc *Service) selectForDeletion(
+	ctx context.Context, pool *pools.Pool, s Subject, list []catalog.Item, which Selection,
+) ([]catalog.Item, []binRemoval, error) {
 	if which.Snapshot != "" {
 		item, err := svc.find(ctx, s, list, which.Snapshot, withOperands(hint.SnapshotDelete))
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		return []catalog.Item{item}, nil
+		return []catalog.Item{item}, nil, nil
 	}
 	nameAndTime := func(item catalog.Item) (string, time.Time) { return item.Name, item.Taken }
 	first, err := Choose(which.Before, list, nameAndTime, svc.Now().In(svc.Zone()))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// After a jump of the clock, a snapshot must be older both by its position and by its time.
 	earlier := list[:slices.IndexFunc(list, func(item catalog.Item) bool { return item.Name == first.Name })]
-	return seq.Filter(earlier, func(item catalog.Item) bool { return !item.Taken.After(first.Taken) }), nil
+	bins, err := svc.binsBefore(ctx, pool, s, first.Entry)
+	return seq.Filter(earlier, func(item catalog.Item) bool { return !item.Taken.After(first.Taken) }), bins, err
 }
 
 func (svc *Service) planRemoval(ctx context.Context, pool *pools.Pool, s Subject, isSelected func(catalog.Entry) bool) (catalog.Plan, error) {

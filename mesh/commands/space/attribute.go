@@ -94,6 +94,7 @@ func (t *tally) bytes() (sum uint64) {
 // cuts lists the deletions of old snapshots, smallest first. Each frees more than the one before.
 func (t *tally) cuts() []Option {
 	var cuts []Option
+	var listed uint64 // the bytes that the last one frees
 	cut := Option{Action: DeleteOld}
 	for i, s := range t.snapshots[:max(len(t.snapshots)-1, 0)] {
 		next := t.snapshots[i+1]
@@ -105,12 +106,17 @@ func (t *tally) cuts() []Option {
 		}
 		cut.Snapshot = next.name
 		cut.Taken = next.taken
-		cut.Snapshots++
+		if s.isBin() {
+			cut.DeletedFiles = true
+		} else {
+			cut.Snapshots++
+		}
 		cut.Frees += t.ending[i]
 		if s.unsent {
 			cut.Unsent++
 		}
-		if t.ending[i] > 0 {
+		if cut.Frees > listed && !next.isBin() {
+			listed = cut.Frees
 			cuts = append(cuts, cut)
 		}
 	}
@@ -142,9 +148,9 @@ func (t *tally) options() []Option {
 	switch {
 	case t.whole == 0:
 	case t.Kind == Replica:
-		options = append(options, Option{Action: DeleteReplica, Snapshots: len(t.snapshots), Frees: t.whole})
+		options = append(options, Option{Action: DeleteReplica, Snapshots: countSnapshots(t.snapshots), Frees: t.whole})
 	case t.Kind == ReadOnlyShare:
-		options = append(options, Option{Action: DeleteShare, Snapshots: len(t.snapshots), Frees: t.whole})
+		options = append(options, Option{Action: DeleteShare, Snapshots: countSnapshots(t.snapshots), Frees: t.whole})
 	}
 	return options
 }
@@ -152,7 +158,7 @@ func (t *tally) options() []Option {
 func (t *tally) holding() Holding {
 	h := t.Holding
 	if h.Kind != Unfinished {
-		h.Snapshots = len(t.snapshots)
+		h.Snapshots = countSnapshots(t.snapshots)
 	}
 	h.Bytes = t.bytes()
 	h.Shared = t.shared

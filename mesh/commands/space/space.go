@@ -126,11 +126,12 @@ const (
 	Protected      Reason = "protected" // mounted, being read, or with work that a restore left out
 	Unsent         Reason = "unsent"
 	Retention      Reason = "retention"
+	DeletedFiles   Reason = "deleted_files" // that no snapshot has any more
 	Checkpoint     Reason = "checkpoint"
 )
 
 // reasons ranks the reasons. Data counts for the first that applies.
-var reasons = []Reason{Live, OtherSubvolume, Newest, Pinned, BeforeRollback, Guard, Protected, Unsent, Retention, Checkpoint}
+var reasons = []Reason{Live, OtherSubvolume, Newest, Pinned, BeforeRollback, Guard, Protected, Unsent, Retention, DeletedFiles, Checkpoint}
 
 // Held is the data that one reason keeps.
 type Held struct {
@@ -157,6 +158,8 @@ type Option struct {
 	Snapshots int       `json:"snapshots"`      // that it deletes
 	Unsent    int       `json:"unsent,omitempty"`
 	Frees     uint64    `json:"frees"`
+
+	DeletedFiles bool `json:"deleted_files,omitempty"` // it also deletes bins
 }
 
 // Local measures the local pools. It takes a few seconds for each.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
@@ -27,7 +28,7 @@ type subject struct {
 	snapshots []snapshot  // oldest first
 }
 
-// snapshot is one snapshot of a subject.
+// snapshot is one snapshot of a subject, or a bin. A bin has the name and time of the snapshot that follows it.
 type snapshot struct {
 	id        uint64
 	name      string
@@ -183,11 +184,33 @@ func (svc *Service) replicaSubjects(ctx context.Context, disk *pools.Pool, repli
 		if err != nil {
 			return nil, err
 		}
+		bins, err := disk.Bins(ctx, r.Replica)
+		if err != nil {
+			return nil, err
+		}
 		holding := Holding{Kind: Replica, Name: r.Address, Share: r.Share, Source: r.ID.Source}
-		subjects = append(subjects, subject{Holding: holding, snapshots: snapshotsOf(removal, nil)})
+		subjects = append(subjects, subject{Holding: holding, snapshots: withBins(snapshotsOf(removal, nil), r.Replica, bins)})
 	}
 	return subjects, nil
 }
+
+// withBins returns the snapshots of a replica with its bins, in the order in which a deletion by time takes them.
+func withBins(snapshots []snapshot, replica receive.Replica, bins []receive.Bin) (all []snapshot) {
+	for _, next := range snapshots {
+		for ; len(bins) > 0 && catalog.BinPrecedes(bins[0], replica, next.entry.Received); bins = bins[1:] {
+			all = append(all, snapshot{
+				id: bins[0].ID, name: next.name, taken: next.taken, reason: DeletedFiles, deletable: true, entry: catalog.Entry{Local: bins[0].UUID},
+			})
+		}
+		all = append(all, next)
+	}
+	return all
+}
+
+func (s snapshot) isBin() bool { return s.reason == DeletedFiles }
+
+// countSnapshots leaves out the bins.
+func countSnapshots(all []snapshot) int { return len(all) - len(seq.Filter(all, snapshot.isBin)) }
 
 // snapshotsOf reads a plan to delete all snapshots of a replica, or of the share of tasks.
 func snapshotsOf(removal catalog.Plan, tasks []state.Task) []snapshot {

@@ -96,7 +96,7 @@ func claimOrder(subjects []subject) (order []btrfs.UUID) {
 func (m vaultMeasurement) holdings(subjects []subject) (holdings []Holding) {
 	for _, s := range subjects {
 		h := s.Holding
-		h.Snapshots = len(s.snapshots)
+		h.Snapshots = countSnapshots(s.snapshots)
 		for _, reason := range reasons {
 			if bytes := m.sum(seq.Filter(s.snapshots, func(snap snapshot) bool { return snap.reason == reason })); bytes > 0 {
 				h.Held = append(h.Held, Held{reason, bytes})
@@ -104,10 +104,16 @@ func (m vaultMeasurement) holdings(subjects []subject) (holdings []Holding) {
 			}
 		}
 		half := len(s.snapshots) / 2
+		for half < len(s.snapshots) && s.snapshots[half].isBin() {
+			half++
+		}
 		older := seq.Filter(s.snapshots[:half], func(snap snapshot) bool { return snap.deletable })
 		if frees := m.sum(older); frees > 0 {
 			kept := s.snapshots[half]
-			h.Options = []Option{{Action: DeleteOld, Snapshot: kept.name, Taken: kept.taken, Snapshots: len(older), Frees: frees}}
+			h.Options = []Option{{
+				Action: DeleteOld, Snapshot: kept.name, Taken: kept.taken, Snapshots: countSnapshots(older), Frees: frees,
+				DeletedFiles: slices.ContainsFunc(older, snapshot.isBin),
+			}}
 		}
 		holdings = append(holdings, h)
 	}

@@ -38,6 +38,15 @@ type Keep struct {
 // DefaultKeep returns the target retention of a new task.
 func DefaultKeep() Keep { return Keep{Last: 24, Hourly: 24, Daily: 14, Weekly: 8, Monthly: 6} }
 
+// Reach returns how far back the periods of k go, apart from the recent snapshots that Last keeps.
+func (k Keep) Reach() (reach time.Duration) {
+	for _, r := range k.rules() {
+		const maxHours = 100 * 366 * 24 // a Duration cannot hold 9,999 years
+		reach = max(reach, time.Duration(min(*r.count*r.hours(), maxHours))*time.Hour)
+	}
+	return reach
+}
+
 // ParseKeep reads a list of rules such as "last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3",
 // in any order. "24" is short for last=24. A duration such as "30d" or "1 year" stands for rules that keep
 // a thinned history of at least that length. Counts are up to 9999, and one must be above 0.

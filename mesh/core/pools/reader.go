@@ -170,6 +170,10 @@ func (w watchedReplicas) Replicas(ctx context.Context) ([]receive.Replica, error
 	return Read(w.pool, func() ([]receive.Replica, error) { return w.directReplicas.Replicas(ctx) })
 }
 
+func (w watchedReplicas) Bins(ctx context.Context, replica receive.Replica) ([]receive.Bin, error) {
+	return Read(w.pool, func() ([]receive.Bin, error) { return w.directReplicas.Bins(ctx, replica) })
+}
+
 func (w watchedReplicas) Find(ctx context.Context, source, share string) (receive.Replica, bool, error) {
 	return readPair(w.pool, func() (receive.Replica, bool, error) { return w.directReplicas.Find(ctx, source, share) })
 }

@@ -16,16 +16,20 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// ReservePercent is the part of a pool that no run may use.
-const ReservePercent = 5
+// No run may use the last 5% of a pool, or 10 GiB if that is less.
+const (
+	reservePercent = 5
+	maxReserve     = 10 << 30
+)
 
 // Reserve returns the number of bytes that runs must leave free.
-func Reserve(s btrfs.Space) uint64 { return s.Total / 100 * ReservePercent }
+func Reserve(s btrfs.Space) uint64 { return min(s.Total/100*reservePercent, maxReserve) }
 
 // SizeFor returns the size of a pool that has room for its present data, for further bytes and for its reserve.
 func SizeFor(s btrfs.Space, bytes int64) uint64 {
-	const usablePercent = 100 - ReservePercent
-	return ((s.Total-min(s.Free, s.Total)+uint64(max(bytes, 0)))/usablePercent + 1) * 100
+	const usablePercent = 100 - reservePercent
+	data := s.Total - min(s.Free, s.Total) + uint64(max(bytes, 0))
+	return min((data/usablePercent+1)*100, data+maxReserve)
 }
 
 // Room describes the space available to a run, in bytes.
@@ -48,7 +52,7 @@ func (r Room) Refuse(estimate int64) *wire.Refusal {
 	}
 	if rest := uint64(max(estimate-max(r.Here, 0), 0)); rest > r.free() {
 		figures := map[string]phrase.Text{
-			"free": phrase.Size(r.Space.Free), "need": phrase.Size(rest), "reserve": phrase.Sprintf("%d%%", ReservePercent),
+			"free": phrase.Size(r.Space.Free), "need": phrase.Size(rest), "reserve": phrase.Size(Reserve(r.Space)),
 		}
 		if r.All > 0 {
 			figures["replicas"] = phrase.Size(r.All)
@@ -154,18 +158,35 @@ func (r Room) Exceeded(err error) *wire.Refusal {
 		const overQuota = "%s of %s granted were used; this run exceeded the remainder. The partial data is discarded"
 		return NewRefusal(wire.QuotaExceeded, phrase.Sprintf(overQuota, phrase.Size(r.Used), phrase.Size(r.Quota)), nil)
 	}
-	const usedUp = "%s were free when the run began and the reserve is %d%%; " +
+	const usedUp = "%s were free when the run began and the reserve is %s; " +
 		"this run and other writers used up the available space. The partial data is discarded"
-	return NewRefusal(wire.NoSpace, phrase.Sprintf(usedUp, phrase.Size(r.Space.Free), ReservePercent), nil)
+	return NewRefusal(wire.NoSpace, phrase.Sprintf(usedUp, phrase.Size(r.Space.Free), phrase.Size(Reserve(r.Space))), nil)
 }
 
-// UsedBy sums [receive.Replica.Usage] over the replicas of a source, or over all
-// replicas if source is empty.
-func UsedBy(replicas []receive.Replica, source string) uint64 {
+// Stock is a replica with its bins.
+type Stock struct {
+	receive.Replica
+	Bins []receive.Bin
+}
+
+// Stocks lists the replicas with their bins. Like Replicas, it returns the readable ones beside any error.
+func (p *Pool) Stocks(ctx context.Context) ([]Stock, error) {
+	replicas, err := p.Replicas.Replicas(ctx)
+	stocks := make([]Stock, len(replicas))
+	for i, r := range replicas {
+		bins, failure := p.Bins(ctx, r)
+		stocks[i] = Stock{r, bins}
+		err = errors.Join(err, failure)
+	}
+	return stocks, err
+}
+
+// UsedBy sums the usage of the replicas of a source, or of all replicas if source is empty.
+func UsedBy(stocks []Stock, source string) uint64 {
 	var sum uint64
-	for _, r := range replicas {
-		if source == "" || r.Source == source {
-			sum += uint64(r.Usage())
+	for _, s := range stocks {
+		if source == "" || s.Source == source {
+			sum += uint64(s.UsageWith(s.Bins))
 		}
 	}
 	return sum

@@ -51,6 +51,10 @@ type Replicas interface {
 	Try(ctx context.Context, snapshot receive.Received, check func(root *os.File) error) error
 	Promote(ctx context.Context, replica receive.Replica, snapshot receive.Received, name string) (receive.Promotion, error)
 	Sweep(ctx context.Context) ([]string, error)
+
+	Bins(ctx context.Context, replica receive.Replica) ([]receive.Bin, error)
+	SaveDeleted(ctx context.Context, replica receive.Replica, batch receive.Batch) error
+	DeleteBin(ctx context.Context, replica receive.Replica, bin receive.Bin) error
 }
 
 // Checkpoints manages the resume points of interrupted receives.

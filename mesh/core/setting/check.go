@@ -159,14 +159,17 @@ func checkAway(s *task.Settings) error {
 	return nil
 }
 
+// autoWhenFull is the name of the zero task.WhenFull.
+const autoWhenFull = "auto"
+
 // checkWhenFull stores the default as the zero value.
 func checkWhenFull(s *task.Settings) error {
 	switch s.WhenFull {
-	case "", task.Stop:
+	case "", autoWhenFull:
 		s.WhenFull = ""
-	case task.Thin:
+	case task.Stop, task.Thin:
 	default:
-		return problem.BadFlags("--when-full must be stop or thin.")
+		return problem.BadFlags("--when-full must be auto, stop or thin.")
 	}
 	return nil
 }

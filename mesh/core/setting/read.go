@@ -121,7 +121,7 @@ func readAway(p *task.Patch, field, text string) error {
 func readWhenFull(p *task.Patch, field, text string) error {
 	s := task.Settings{WhenFull: task.WhenFull(parse.Normalize(text))}
 	if s.WhenFull == "" || checkWhenFull(&s) != nil {
-		return problem.Usage("%s must be stop or thin.", field)
+		return problem.Usage("%s must be auto, stop or thin.", field)
 	}
 	p.WhenFull = &s.WhenFull
 	return nil

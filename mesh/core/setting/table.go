@@ -47,7 +47,7 @@ var All = []Setting{{
 	}},
 }, {
 	Name: KeepThere, Kind: Retention, Key: task.KeyKeepTarget,
-	check: checkKeepTarget, standard: task.Settings{KeepTarget: plan.DefaultKeep().String()},
+	check: checkKeepTarget, standard: task.Settings{KeepTarget: task.DefaultKeepTarget},
 	Inputs: []Input{{
 		Name: "keep-target", Read: readKeepTarget, Text: keepTargetText,
 		usage: "retention `POLICY` on the target: a duration (30d, 1y), a count, or counts for last, hourly, daily, weekly, monthly and yearly",
@@ -99,16 +99,17 @@ var All = []Setting{{
 	Name: WhenFull, Kind: Option, Key: task.KeyWhenFull,
 	check: checkWhenFull,
 	Inputs: []Input{{
-		Name: "when-full", Read: readWhenFull, Text: func(s task.Settings) string { return string(cmp.Or(s.WhenFull, task.Stop)) },
-		usage: "if a run does not fit, stop, or thin: delete the oldest snapshots in that place; `MODE` is stop or thin",
-		Label: "When the place is full", Help: "stop keeps all restore points and makes no new ones; thin deletes the oldest until the new one fits.",
+		Name: "when-full", Read: readWhenFull, Text: func(s task.Settings) string { return string(cmp.Or(s.WhenFull, autoWhenFull)) },
+		usage: "what a run does if it does not fit; `MODE` is stop, thin (delete the oldest snapshots there) or auto (thin only the default history)",
+		Label: "When the place is full",
+		Help:  "stop makes no new restore points; thin deletes the oldest until the new one fits; auto thins only the default history.",
 	}},
 }, {
 	Name: KeepAtLeast, Kind: Option, Key: task.KeyKeepAtLeast,
 	check: checkKeepAtLeast,
 	Inputs: []Input{{
 		Name: "keep-at-least", Read: readKeepAtLeast, Text: task.Settings.MinimumHistory,
-		usage: "the history that --when-full thin leaves; `RULES` are like those of --keep-target",
+		usage: "the history that thinning leaves; `RULES` are like those of --keep-target",
 		Label: "When thinning, keep at least", Help: "For example 30 days, 1 year or daily=7,monthly=3.",
 	}},
 }, {

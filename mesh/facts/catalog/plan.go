@@ -19,6 +19,7 @@ type Plan struct {
 	cause   Cause
 	nesting relations
 	replica *receive.Replica // nil on a source
+	binning binning          // zero unless retention deletes from a replica
 	tasks   []string         // whose holds end
 }
 
@@ -124,6 +125,9 @@ func (p *Pool) delete(ctx context.Context, plan Plan, e Entry) error {
 	}
 	defer done()
 	if plan.replica != nil {
+		if err := p.saveDeleted(ctx, plan, e); err != nil {
+			return err
+		}
 		if err := p.disk.Delete(ctx, *plan.replica, e.Received); err != nil {
 			return err
 		}
@@ -153,6 +157,9 @@ func (p *Pool) DeleteReplica(ctx context.Context, plan Plan) error {
 			return err
 		}
 		defer done()
+	}
+	if _, err := p.DeleteBins(ctx, *plan.replica, func(receive.Bin) bool { return true }); err != nil {
+		return err
 	}
 	if err := p.disk.DeleteAll(ctx, *plan.replica); err != nil {
 		return err

@@ -45,6 +45,9 @@ type record struct {
 	Acknowledged model.Point   `json:"acknowledged,omitzero"` // beside Guard; see NoteAcknowledged
 	Routine      model.Routine `json:"routine,omitempty"`     // beside Guard
 	Label        model.Label   `json:"label,omitzero"`        // see model.LabelRecord
+	Thinned      model.Thinned `json:"thinned,omitzero"`      // beside Label
+
+	Countdown model.Countdown `json:"countdown,omitzero"` // see countdownPrefix
 
 	// FolderReversion is apart from Reversion, which is resumed or undone for the whole share.
 	FolderReversion *model.Reversion `json:"folder_reversion,omitempty"` // see folderPrefix
@@ -61,12 +64,13 @@ type original struct {
 
 // Prefixes of the records that are not those of a snapshot. An identifier follows.
 const (
-	restoredPrefix  = "restored-" // describes this restored share
-	settledPrefix   = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
-	reversionPrefix = "reverted-" // the last reversion of this share, finished or not
-	folderPrefix    = "folder-"   // the same for one folder of a share; see storeReversion
-	timelinePrefix  = "timeline-" // the epochs of this subvolume
-	guardPrefix     = "guard-"    // the guard setting of a replica; see guardRecordName
+	restoredPrefix  = "restored-"  // describes this restored share
+	settledPrefix   = "settled-"   // the owner has given up the abandoned snapshots of this subvolume
+	reversionPrefix = "reverted-"  // the last reversion of this share, finished or not
+	folderPrefix    = "folder-"    // the same for one folder of a share; see storeReversion
+	timelinePrefix  = "timeline-"  // the epochs of this subvolume
+	countdownPrefix = "countdown-" // the days for which the deleted files of this source have been kept
+	guardPrefix     = "guard-"     // the guard setting of a replica; see guardRecordName
 )
 
 func (r record) version() int {
@@ -84,8 +88,8 @@ func (r record) version() int {
 func (r record) isEmpty() bool {
 	describesSnapshot := len(r.Pins) > 0 || r.Review != nil || r.Provenance != nil
 	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil || r.FolderReversion != nil
-	describesReplica := r.answers() != Answers{} || r.Label != model.Label{}
-	return !describesSnapshot && !describesShare && !describesReplica && len(r.Timeline.Epochs) == 0
+	describesReplica := r.answers() != Answers{} || r.Label != model.Label{} || !r.Thinned.At.IsZero()
+	return !describesSnapshot && !describesShare && !describesReplica && len(r.Timeline.Epochs) == 0 && r.Countdown.AsOf.IsZero()
 }
 
 // records holds the records of a pool by name. It is immutable.

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -44,6 +45,7 @@ func (p *Pool) PlanReplicaRetention(ctx context.Context, replica receive.Replica
 	}
 	retention := replicaRetention(h.entries, keep, base, h.protections, h.clock)
 	retention.replica = &replica
+	retention.binning = h.binning(replica, keep)
 	return retention, nil
 }
 
@@ -53,7 +55,8 @@ func (p *Pool) PruneReplica(ctx context.Context, replica receive.Replica, keep p
 	if err != nil {
 		return nil, err
 	}
-	return p.Execute(ctx, plans[0])
+	deleted, err := p.Execute(ctx, plans[0])
+	return deleted, errors.Join(err, p.expireBins(ctx, replica, keep))
 }
 
 // Pruning is a replica with the arguments of PlanReplicaRetention.
@@ -97,36 +100,16 @@ func (p *Pool) PlanPruning(ctx context.Context, all []Pruning) ([]Plan, error) {
 		listed(protected.nesting.holdings)
 		plans[i] = replicaRetention(entries, one.Keep, one.Base, protected, r.clock)
 		plans[i].replica = &one.Replica
+		plans[i].binning = r.binning(one.Replica, one.Keep)
 	}
 	return plans, nil
 }
 
-// Dispensable is a snapshot that retention deletes once the snapshots in PartOf are gone.
-type Dispensable struct {
-	Entry
-	PartOf []btrfs.UUID // local UUIDs
-}
-
-// Dispensables returns the snapshots that PlanReplicaRetention would delete if none were a nested part, oldest first.
-func (p *Pool) Dispensables(ctx context.Context, replica receive.Replica, keep plan.Keep, base btrfs.UUID) ([]Dispensable, error) {
-	h, err := p.readReplica(ctx, replica)
-	if err != nil {
-		return nil, err
-	}
-	partOf := h.protections.nesting.partOf
-	h.protections.nesting.partOf = nil
-	var list []Dispensable
-	for _, item := range replicaRetention(h.entries, keep, base, h.protections, h.clock).Doomed() {
-		list = append(list, Dispensable{item.Entry, partOf[item.Local]})
-	}
-	return list, nil
-}
-
 // protectedHistory is the input of a plan.
 type protectedHistory struct {
+	reading
 	entries     []Entry
 	protections protections
-	clock       model.Clock
 }
 
 func (p *Pool) readReplica(ctx context.Context, replica receive.Replica) (protectedHistory, error) {
@@ -142,7 +125,7 @@ func (p *Pool) readReplica(ctx context.Context, replica receive.Replica) (protec
 	if err != nil {
 		return protectedHistory{}, err
 	}
-	return protectedHistory{r.replicaEntries(replica, known), protections, r.clock}, nil
+	return protectedHistory{r, r.replicaEntries(replica, known), protections}, nil
 }
 
 func (r reading) replicaProtections(ctx context.Context, source string) (protections, error) {

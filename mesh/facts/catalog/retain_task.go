@@ -170,7 +170,7 @@ func (p *Pool) readTasks(ctx context.Context, tasks ...state.Task) (protectedHis
 			held[e.Local] = e
 		}
 	}
-	h := protectedHistory{protections: r.protected, clock: r.clock}
+	h := protectedHistory{reading: r.reading, protections: r.protected}
 	for _, snap := range r.all {
 		if e, isHeld := held[snap.UUID]; isHeld {
 			h.entries = append(h.entries, e)

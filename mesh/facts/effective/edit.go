@@ -106,7 +106,7 @@ func (e Settings) resistsThinning(s setting.Setting, wanted, general task.Settin
 	hasLongerHistory := e.isChosen(keep, scope) && !covers(keep, general, e.Settings)
 	switch s.Key {
 	case task.KeyWhenFull:
-		return wanted.Thins() && !e.Thins() && hasLongerHistory
+		return wanted.WhenFull == task.Thin && !e.Thins() && hasLongerHistory
 	case task.KeyKeepAtLeast:
 		return !covers(s, wanted, e.Settings) && (e.isChosen(s, scope) || (e.Thins() && hasLongerHistory))
 	default:

@@ -53,7 +53,8 @@ type Copy struct {
 	Offline    bool      `json:"offline,omitempty"`   // its pool is unavailable; the rest is as of ObservedAt
 	InMemory   bool      `json:"in_memory,omitempty"` // its vault is on a tmpfs; it is then Offline too
 
-	OldestAt time.Time `json:"oldest_at,omitzero"` // the earliest time of an intact snapshot, by its source's clock
+	OldestAt time.Time     `json:"oldest_at,omitzero"` // the earliest time of an intact snapshot, by its source's clock
+	Thinned  model.Thinned `json:"thinned,omitzero"`
 
 	EarlierShares []btrfs.UUID  `json:"earlier_shares,omitempty"` // other subvolumes of which it has an intact snapshot
 	DamagedShares []btrfs.UUID  `json:"damaged_shares,omitempty"` // subvolumes whose snapshots verification put in doubt

@@ -27,6 +27,7 @@ type Replica struct {
 	Pool    pools.View
 	Record  state.Replica // facts that are not in the pool; zero if the state has none
 	Label   model.Label
+	Thinned model.Thinned
 
 	Entries    []catalog.Entry // corresponds to Snapshots
 	Alarms     []model.Alarm
@@ -117,6 +118,7 @@ func (svc *Service) replicaOf(
 	if r.Label.Keep == "" && view.IsVault() {
 		r.Label = WriterAmong(svc.InheritedTasks(view.Name), r.Route()).Label()
 	}
+	r.Thinned, _ = records.Thinned(onDisk) // likewise
 	r.Entries = describe(onDisk, r.Record)
 	r.Alarms = alarmsOf(records, r)
 	r.MassChange = firstMassChange(r.Alarms)
@@ -240,7 +242,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: r.Alarms, MassChange: r.MassChange, Repairable: r.Record.Repairable, StoredOn: r.Pool.StoredOn,
-		Unverified: r.IsUnverified(),
+		Unverified: r.IsUnverified(), Thinned: r.Thinned,
 	}
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setNewest(newest.Snapshot)

@@ -67,7 +67,7 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 	for i := range r.Copies {
 		c := &r.Copies[i]
 		c.ID.Holder = from
-		toLocal(&c.TakenAt, &c.AsOf, &c.VerifiedAt, &c.ObservedAt)
+		toLocal(&c.TakenAt, &c.AsOf, &c.VerifiedAt, &c.ObservedAt, &c.Thinned.At)
 	}
 	r.At = asked
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
@@ -47,7 +48,7 @@ func (s *sending) findRemedy(ctx context.Context, err error) (remedy, error) {
 	defer cancel()
 	var found remedy
 	question := thinning.Question{Pool: s.task.TargetPool, KeepAtLeast: s.task.MinimumHistory()}
-	if !s.task.Thins() && s.have.Thins {
+	if s.have.Thins {
 		offer, err := state.Read(s.svc.Store, s.thinningOffer)
 		if err != nil {
 			return remedy{}, fmt.Errorf("read tasks: %w", err)
@@ -56,10 +57,13 @@ func (s *sending) findRemedy(ctx context.Context, err error) (remedy, error) {
 		if err != nil {
 			return remedy{}, err
 		}
-		found.isAlarmOpen = obstacle == model.ThinAlarm
+		found.isAlarmOpen = obstacle == model.ThinAlarm && !s.task.Thins()
 		if obstacle == "" {
-			found.thinner = offer.thinner
 			question = QuestionFor(offer.task, offer.running)
+			question.AllBases = basesIn(s.task, offer.running)
+		}
+		if obstacle == "" && !s.task.Thins() {
+			found.thinner = offer.thinner
 		}
 	}
 	found.Forecast, err = s.svc.Forecast(ctx, s.task.Target, question)
@@ -82,6 +86,9 @@ func (s *sending) thinningOffer(tx *state.Tx) (thinningOffer, error) {
 	policy, hasPolicy, err := tx.Policy(s.task.Policy)
 	if err != nil {
 		return thinningOffer{}, err
+	}
+	if s.task.Thins() {
+		return thinningOffer{task: s.task, running: seq.Filter(all, runsNow)}, nil
 	}
 	turnOn := task.Patch{WhenFull: new(task.Thin)}
 	follow := func(t state.Task) (state.Task, error) {
@@ -114,6 +121,16 @@ func (s *sending) thinningOffer(tx *state.Tx) (thinningOffer, error) {
 	return offer, nil
 }
 
+// basesIn returns the bases of the running tasks that have the place of t.
+func basesIn(t state.Task, running []state.Task) (bases []btrfs.UUID) {
+	for _, other := range running {
+		if hasSamePlace(other, t) && !other.Base.IsZero() && len(bases) < wire.MaxThinned {
+			bases = append(bases, other.Base)
+		}
+	}
+	return bases
+}
+
 func runsNow(t state.Task) bool { return lifecycle.PhaseOf(t).Runs() }
 
 // QuestionFor returns the question about the thinning that the runs of t permit. It takes t and all tasks with the settings
@@ -126,8 +143,8 @@ func QuestionFor(t state.Task, all []state.Task) thinning.Question {
 	return thinning.Question{Pool: t.TargetPool, KeepAtLeast: t.MinimumHistory(), Bases: bases[:min(len(bases), wire.MaxThinned)]}
 }
 
-// withRemedy completes the failure of a run whose place is full. It offers thinning only if that makes room, and otherwise
-// says how much room the copies need.
+// withRemedy completes the failure of a run whose place is full. It offers thinning if that makes room, or else the smallest
+// deletion that does. Otherwise it says how much room the copies need.
 func (s *sending) withRemedy(failure *problem.Error, err error) *problem.Error {
 	if !lacksRoom(failure) || s.isRestore() {
 		return failure
@@ -139,9 +156,13 @@ func (s *sending) withRemedy(failure *problem.Error, err error) *problem.Error {
 	r := s.remedy
 	switch mayOffer := r.thinner != (Thinner{}); {
 	case mayOffer && r.MakesRoom():
-		return OfferThinning(failure, r.thinner, Thinned{Snapshots: r.Snapshots, Shares: r.shares(), Until: r.Newest.In(s.svc.Zone())})
+		return OfferThinning(failure, r.thinner, Thinned{
+			Snapshots: r.Snapshots, Shares: r.shares(), Until: r.Newest.In(s.svc.Zone()), DeletedUntil: r.DeletedUntil,
+		})
 	case mayOffer && !r.IsFull() && !isFirstCopy:
 		return OfferMeasurement(failure, r.thinner)
+	case len(r.Cuts) > 0:
+		failure = OfferCuts(failure, r.Cuts, "@"+s.svc.Name()+":"+s.task.TargetPool, s.svc.Peers.NameOf(s.task.Target))
 	case r.DiskBytes > 0:
 		failure = NeedsLargerDisk(failure, r.Largest, r.DiskBytes)
 	case r.MissingBytes > 0:

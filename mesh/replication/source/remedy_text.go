@@ -1,6 +1,7 @@
 package source
 
 import (
+	"fmt"
 	"maps"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/mesh/replication/thinning"
 )
 
 // unthinned completes the sentence "It was not thinned".
@@ -41,16 +43,31 @@ type Thinner struct{ Task, Policy string }
 
 // Thinned describes the snapshots whose deletion makes room.
 type Thinned struct {
-	Snapshots int
-	Shares    string // as a list for people
-	Until     time.Time
+	Snapshots    int
+	Shares       string // as a list for people
+	Until        time.Time
+	DeletedUntil time.Time // see thinning.Forecast
 }
 
 // OfferThinning adds the hint to thin to the error about a full place, and says what that deletes.
 func OfferThinning(full *problem.Error, by Thinner, what Thinned) *problem.Error {
-	full = withSentence(full, "Thinning makes room by deleting %s of %s, taken up to %s.",
-		quantity.Count(int64(what.Snapshots), "snapshot"), what.Shares, what.Until.Format(time.DateTime))
+	if what.Snapshots > 0 {
+		full = withSentence(full, "Thinning makes room by deleting %s of %s, taken up to %s.",
+			quantity.Count(int64(what.Snapshots), "snapshot"), what.Shares, what.Until.Format(time.DateTime))
+	}
+	if !what.DeletedUntil.IsZero() {
+		full = withSentence(full, "Thinning gives up the files that were deleted from %s up to %s.",
+			what.Shares, what.DeletedUntil.UTC().Format(time.DateOnly))
+	}
 	return withArg(withArg(full, "stopping_task", by.Task), "stopping_policy", by.Policy)
+}
+
+// OfferCuts adds the hints for the smallest deletion that makes room. suffix completes the address of a replica on its holder.
+func OfferCuts(full *problem.Error, cuts []thinning.Cut, suffix, holder string) *problem.Error {
+	for i, cut := range cuts[:min(len(cuts), thinning.MaxCuts)] {
+		full = withArg(withArg(full, fmt.Sprint("cut", i), cut.Replica+suffix), fmt.Sprint("before", i), cut.Before)
+	}
+	return withArg(withSentence(full, "Deleting older history makes room."), "holder", holder)
 }
 
 // OfferMeasurement adds the dry run of thinning to the error about a full place that has not said whether thinning helps.

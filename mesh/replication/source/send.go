@@ -51,7 +51,6 @@ type sending struct {
 	asOf       time.Time        // the run includes every write before this time; zero until the share is read
 	snap       btrfs.Snapshot   // the snapshot being sent; zero until it is chosen
 	sent       model.Provenance // of snap; zero until it is announced
-	thin       *wire.Thinning   // nil unless the place may delete snapshots to make room
 	unthinned  model.Unthinned  // why it did not, although the task thins
 	remedy     remedy           // for a place that has refused the run as too large
 
@@ -175,7 +174,6 @@ func (s *sending) converse(ctx context.Context) (err error) {
 		return err
 	}
 	awaitReview := s.startReview(ctx)
-	s.thin, s.unthinned = s.permitThinning(ctx)
 	failure := s.to.send(ctx, d, awaitReview)
 	awaitReview()
 	if s.remedy, err = s.findRemedy(ctx, failure); err != nil {

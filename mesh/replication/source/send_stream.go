@@ -127,7 +127,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
 		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, CloneSource: s.cloneFrom.Origin, Provenance: provenance,
-		Thin: s.thin,
+		Thin: s.permitFor(ctx, estimate),
 	}
 	if s.isForwarding() && d.Action != plan.Resume {
 		begin.AsOf = s.svc.Now()

@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/stream/wire"
 )
 
@@ -49,10 +50,30 @@ func basesOfOthers(t state.Task, running []state.Task) (bases []btrfs.UUID) {
 
 // givesWayTo reports whether the runs of t may thin the replica of other.
 func givesWayTo(other, t state.Task) bool {
-	hasSamePlace := other.Target == t.Target && other.TargetPool == t.TargetPool
 	hasSamePolicy := t.Policy != "" && other.Policy == t.Policy
+	isRelated := hasSamePolicy || isSameSet(other, t) || other.WhenFull == ""
 	consents := other.Thins() && other.KeepAtLeast == t.KeepAtLeast
-	return other.Name != t.Name && !other.Base.IsZero() && hasSamePlace && consents && (hasSamePolicy || isSameSet(other, t))
+	return other.Name != t.Name && !other.Base.IsZero() && hasSamePlace(other, t) && consents && isRelated
+}
+
+func hasSamePlace(a, b state.Task) bool { return a.Target == b.Target && a.TargetPool == b.TargetPool }
+
+// permit is permitThinning for a run that may lack room. It notes the reason for a refusal.
+func (s *sending) permit(ctx context.Context) (permit *wire.Thinning) {
+	permit, s.unthinned = s.permitThinning(ctx)
+	return permit
+}
+
+// permitFor is like permit for a stream to a pool. It spares a run that fits by far the cost of looking for alarms. If other
+// runs take the room meanwhile, it fails once.
+func (s *sending) permitFor(ctx context.Context, estimate int64) *wire.Thinning {
+	const margin = 8
+	room := s.have.FreeBytes - min(s.have.ReserveBytes, s.have.FreeBytes)
+	fitsByFar := uint64(max(estimate, 0)) < room/margin && !s.have.HasQuota
+	if fitsByFar && s.task.WhenFull != task.Thin {
+		return nil
+	}
+	return s.permit(ctx)
 }
 
 func isSameSet(a, b state.Task) bool { return !a.Set.IsZero() && a.Set == b.Set }

@@ -85,7 +85,7 @@ func (v *toVault) send(ctx context.Context, d plan.Decision, awaitReview func())
 	})
 	err = v.store(ctx, vaultjobs.Upload{
 		Pool: v.pool, Snapshot: v.snap, Parent: v.known(d.Parent), Provenance: provenance, Run: v.run.Stored().Number, AsOf: v.asOf,
-		Thin: v.thin, Meter: meter, Ignore: v.filter, Parts: v.partPaths(),
+		Thin: v.permit, Meter: meter, Ignore: v.filter, Parts: v.partPaths(),
 		Waiting: func() { // the next runs can start, and share packs with each other
 			v.run.Waiting.Store(true)
 			v.svc.WakeUp()

@@ -44,6 +44,7 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	label, _ := r.svc.Catalog.In(r.pool).Label(r.replica, known) // unreadable records stop retention, but not runs
 	have := wire.Have{
 		Ended: ended, Snapshots: r.bases(known), Keep: label.Keep, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
+		HasQuota:      r.grant.QuotaBytes > 0,
 		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Thins: true, Relatives: r.findRelatives(ctx),
 	}
 	for _, own := range r.own {

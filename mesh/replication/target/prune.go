@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/core/event"
@@ -30,6 +31,10 @@ func (r *receiving) prune(ctx context.Context) error {
 	newest := replica.Snapshots[len(replica.Snapshots)-1]
 	if cmp.Or(newest.Lineage, newest.ShareUUID) != cmp.Or(r.offer.Lineage, r.offer.ShareUUID) {
 		return nil // the run failed, and its policy is that of an unrelated share
+	}
+	allCurrent := func() (time.Time, time.Duration) { return r.svc.Inventory.AllCurrent(r.in.Peer(), r.offer.Pool) }
+	if err := r.svc.Catalog.In(r.pool).CountDays(ctx, replica.Source, allCurrent); err != nil { // a full pool needs its retention
+		r.svc.Log.Warn("deleted files not expired", "pool", r.pool.Name, "err", err)
 	}
 	deleted, err := r.svc.Catalog.In(r.pool).PruneReplica(ctx, replica, keep, r.base())
 	for _, e := range deleted {

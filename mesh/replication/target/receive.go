@@ -293,7 +293,7 @@ func (r *receiving) measure(ctx context.Context) error {
 	if r.room.Quota == 0 && r.room.Refuse(r.begin.EstimateBytes) == nil {
 		return nil
 	}
-	replicas, err := r.pool.Replicas.Replicas(ctx)
+	replicas, err := r.pool.Stocks(ctx)
 	if err != nil {
 		return fmt.Errorf("replicas of pool %s: %w", r.pool.Name, err)
 	}

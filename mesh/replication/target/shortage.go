@@ -86,7 +86,7 @@ func roomFor(ctx context.Context, pool *pools.Pool, source certs.ID, grant state
 	if err != nil {
 		return pools.Room{}, fmt.Errorf("space of pool %s: %w", pool.Name, err)
 	}
-	replicas, err := pool.Replicas.Replicas(ctx)
+	replicas, err := pool.Stocks(ctx)
 	if err != nil {
 		return pools.Room{}, fmt.Errorf("replicas of pool %s: %w", pool.Name, err)
 	}

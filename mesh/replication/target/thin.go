@@ -86,12 +86,19 @@ func (r *receiving) makeRoom(ctx context.Context) (model.Unthinned, error) {
 	if err := r.measure(ctx); err != nil || r.room.Refuse(need) == nil {
 		return "", err
 	}
-	obstacle, err := r.thin(ctx, need)
-	if err != nil {
-		r.svc.Log.Warn("full pool not thinned", "pool", r.pool.Name, "task", r.offer.Task, "err", err)
-		obstacle = model.ThinFailed
+	for {
+		obstacle, isFinal, err := r.thin(ctx, need)
+		if err != nil {
+			r.svc.Log.Warn("full pool not thinned", "pool", r.pool.Name, "task", r.offer.Task, "err", err)
+			obstacle = model.ThinFailed
+		}
+		if err := r.awaitFreed(ctx); err != nil || obstacle != "" || isFinal {
+			return obstacle, err
+		}
+		if err := r.measure(ctx); err != nil || r.room.Refuse(need) == nil {
+			return "", err
+		}
 	}
-	return obstacle, r.awaitFreed(ctx)
 }
 
 // bytesToReceive returns the size of this run and of the rest of the source's other runs into the pool, with headroom.
@@ -115,16 +122,17 @@ func (r *receiving) awaitFreed(ctx context.Context) error {
 	return r.pool.AwaitFreed(ctx)
 }
 
-func (r *receiving) thin(ctx context.Context, need int64) (model.Unthinned, error) {
+func (r *receiving) thin(ctx context.Context, need int64) (_ model.Unthinned, isFinal bool, _ error) {
 	place := r.svc.placeOf(r.pool, r.in.Peer(), r.grant)
 	run := thinning.Run{
 		Thinning: *r.begin.Thin, Key: r.offer.Share, Lineage: cmp.Or(r.offer.Lineage, r.offer.ShareUUID), Parent: r.begin.Parent,
 	}
 	plan, err := place.Plan(ctx, run, measureIn(ctx, r.pool, r.in.Peer(), r.room, need))
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
-	return plan.Obstacle, place.Execute(ctx, plan)
+	isFinal, err = place.Execute(ctx, plan)
+	return plan.Obstacle, isFinal, err
 }
 
 // poolUse says how the room of a run depends on the snapshots of its source.
@@ -132,7 +140,7 @@ type poolUse struct {
 	room      pools.Room
 	occupancy btrfs.Occupancy
 	locals    map[uint64]btrfs.UUID // of the candidates, by subvolume ID
-	replicas  []receive.Replica     // empty without a quota
+	replicas  []pools.Stock         // empty without a quota
 	source    string
 }
 
@@ -149,7 +157,7 @@ func measureUse(ctx context.Context, pool *pools.Pool, source certs.ID, room poo
 		return poolUse{}, err
 	}
 	if room.Quota > 0 {
-		use.replicas, err = pool.Replicas.Replicas(ctx)
+		use.replicas, err = pool.Stocks(ctx)
 	}
 	return use, err
 }
@@ -161,6 +169,7 @@ func (u poolUse) without(deleted thinning.Selection) pools.Room {
 	remaining := slices.Clone(u.replicas)
 	for i, r := range remaining {
 		remaining[i].Snapshots = slices.DeleteFunc(slices.Clone(r.Snapshots), func(s receive.Received) bool { return deleted[s.UUID] })
+		remaining[i].Bins = slices.DeleteFunc(slices.Clone(r.Bins), func(bin receive.Bin) bool { return deleted[bin.UUID] })
 	}
 	room.Used += pools.UsedBy(remaining, u.source)
 	room.Used -= min(pools.UsedBy(u.replicas, u.source), room.Used)

@@ -1,11 +1,13 @@
 package thinning
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/catalog"
 )
 
@@ -66,19 +68,20 @@ func newCandidates(histories [][]catalog.Dispensable) candidates {
 }
 
 // oldestFirst returns the replica of each whole snapshot. Within a replica the order is that of the commits, whatever
-// the times say.
+// the times say. Bins follow all snapshots, unless the owner deletes them by time.
 func (c candidates) oldestFirst() []int {
 	type step struct {
 		replica int
+		isLast  bool
 		taken   time.Time
 	}
 	var steps []step
 	for replica, history := range c.whole {
 		for _, snap := range history {
-			steps = append(steps, step{replica, snap.Taken})
+			steps = append(steps, step{replica, snap.IsBin && snap.Before == "", snap.Taken})
 		}
 	}
-	slices.SortStableFunc(steps, func(a, b step) int { return a.taken.Compare(b.taken) })
+	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Or(seq.TrueFirst(b.isLast, a.isLast), a.taken.Compare(b.taken)) })
 	order := make([]int, len(steps))
 	for i, s := range steps {
 		order[i] = s.replica

@@ -8,6 +8,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/seq"
+	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/stream/wire"
 )
@@ -17,13 +19,15 @@ import (
 type Question struct {
 	Pool        string       `json:"pool"`
 	KeepAtLeast string       `json:"keep_at_least"`
-	Bases       []btrfs.UUID `json:"bases,omitempty"` // as in wire.Thinning, for all replicas that may be thinned
+	Bases       []btrfs.UUID `json:"bases,omitempty"`     // as in wire.Thinning, for all replicas that may be thinned
+	AllBases    []btrfs.UUID `json:"all_bases,omitempty"` // likewise, for those that Forecast.Cuts may name
 }
 
 // Limits of a Forecast, which has to fit into one answer.
 const (
 	maxForecastOrigins = 1000
 	maxForecastShares  = 5
+	MaxCuts            = 3
 )
 
 // Forecast is the answer to a Question. The zero value means that the place knows of no run that waits for room. It is
@@ -42,13 +46,24 @@ type Forecast struct {
 	Newest    time.Time    `json:"newest,omitzero"`
 
 	Obstacle model.Unthinned `json:"obstacle,omitempty"`
+
+	// DeletedUntil is the last day whose deleted files go too, or zero.
+	DeletedUntil time.Time `json:"deleted_until,omitzero"`
+	// Cuts is the smallest deletion by the owner that makes these runs fit. It is sought only if thinning does not.
+	Cuts []Cut `json:"cuts,omitempty"`
+}
+
+// Cut is the deletion of a replica's history before one of its snapshots.
+type Cut struct {
+	Replica string `json:"replica"`
+	Before  string `json:"before"`
 }
 
 // IsFull reports whether runs wait for room.
 func (f Forecast) IsFull() bool { return f.Largest != "" }
 
 // MakesRoom reports whether thinning is needed and enough.
-func (f Forecast) MakesRoom() bool { return f.Snapshots > 0 }
+func (f Forecast) MakesRoom() bool { return f.Snapshots > 0 || !f.DeletedUntil.IsZero() }
 
 // Forecast plans the thinning for a demand, and describes the result. It deletes nothing.
 func (p Place) Forecast(ctx context.Context, q Question, demand Demand, measure Measure) (Forecast, error) {
@@ -57,23 +72,53 @@ func (p Place) Forecast(ctx context.Context, q Question, demand Demand, measure 
 	if err != nil {
 		return Forecast{}, err
 	}
-	f := Forecast{Largest: demand.Largest, Obstacle: plan.Obstacle, Snapshots: len(plan.Doomed)}
-	for _, r := range plan.replicas {
-		before := len(f.Origins)
-		for _, s := range r.Snapshots {
-			if plan.Doomed[s.UUID] {
-				f.Origins = append(f.Origins, s.Snapshot)
-				f.Newest = slices.MaxFunc([]time.Time{f.Newest, s.Taken}, time.Time.Compare)
+	f := Forecast{Largest: demand.Largest, Obstacle: plan.Obstacle}
+	if plan.Obstacle == model.ThinTooLittle && len(q.AllBases) > 0 {
+		f.Cuts, err = p.cuts(ctx, q.AllBases[:min(len(q.AllBases), wire.MaxThinned)], measure)
+		return f, err
+	}
+	for i, r := range plan.replicas {
+		doomed := plan.doomedOf(i)
+		for _, s := range doomed {
+			if s.IsBin {
+				f.DeletedUntil = slices.MaxFunc([]time.Time{f.DeletedUntil, s.Taken}, time.Time.Compare)
+				continue
 			}
+			f.Origins = append(f.Origins, s.Origin)
+			f.Newest = slices.MaxFunc([]time.Time{f.Newest, s.Taken}, time.Time.Compare)
 		}
-		if len(f.Origins) > before {
+		if len(doomed) > 0 {
 			f.Shares = append(f.Shares, r.Share)
 		}
 	}
+	f.Snapshots = len(f.Origins)
 	f.Replicas = len(f.Shares)
 	f.Shares = f.Shares[:min(len(f.Shares), maxForecastShares)]
 	f.Origins = f.Origins[:min(len(f.Origins), maxForecastOrigins)]
 	return f, nil
+}
+
+// doomedOf returns the snapshots and bins that p deletes of one replica, oldest first.
+func (p Plan) doomedOf(replica int) []catalog.Dispensable {
+	return seq.Filter(p.histories[replica], func(s catalog.Dispensable) bool { return p.Doomed[s.Local] })
+}
+
+// cuts returns the smallest deletion that makes room, whatever the minimum history. There is none if it takes more than MaxCuts.
+func (p Place) cuts(ctx context.Context, bases []btrfs.UUID, measure Measure) ([]Cut, error) {
+	plan, err := p.plan(ctx, Run{Bases: bases}, measure, func(r replica) ([]catalog.Dispensable, error) {
+		return p.Catalog.Removables(ctx, r.Replica)
+	})
+	var cuts []Cut
+	for i, r := range plan.replicas {
+		outermost := seq.Filter(plan.doomedOf(i), func(s catalog.Dispensable) bool { return len(s.PartOf) == 0 }) // a deletion includes parts
+		if len(outermost) > 0 {
+			cuts = append(cuts, Cut{r.Share, outermost[len(outermost)-1].Before})
+		}
+	}
+	if len(cuts) > MaxCuts {
+		return nil, err
+	}
+	return cuts, err
 }
 
 // Shortage is a run that did not fit.

@@ -1,7 +1,8 @@
 // Package thinning makes room for a run in a full place, by deleting the oldest snapshots of its source.
 //
 // Thinning is retention with shorter rules, cut off as soon as the run fits. The catalog rules on every deletion, so
-// everything that retention protects stays. The kinds of place differ only in how they measure what a deletion frees.
+// everything that retention protects stays. If that is not enough, the bins of deleted files go, oldest first.
+// The kinds of place differ only in how they measure what a deletion frees.
 //
 // The source permits thinning for each run. The same plan answers previews and hints; see [Forecast].
 package thinning
@@ -59,8 +60,9 @@ type Plan struct {
 	Obstacle model.Unthinned
 	Doomed   Selection // empty if there is an obstacle, or if the run fits as it is
 
-	keep     plan.Keep
-	replicas []replica
+	keep      plan.Keep
+	replicas  []replica
+	histories [][]catalog.Dispensable // of each replica
 }
 
 // replica is a replica that the guard has reviewed.
@@ -76,6 +78,15 @@ func (p Place) Plan(ctx context.Context, run Run, measure Measure) (Plan, error)
 		return Plan{}, err
 	}
 	keep.MinAge = p.MinAge
+	thinning, err := p.plan(ctx, run, measure, func(r replica) ([]catalog.Dispensable, error) {
+		return p.Catalog.Dispensables(ctx, r.Replica, keep, r.base)
+	})
+	thinning.keep = keep
+	return thinning, err
+}
+
+// plan chooses among the candidates of each replica.
+func (p Place) plan(ctx context.Context, run Run, measure Measure, candidates func(replica) ([]catalog.Dispensable, error)) (Plan, error) {
 	replicas, err := p.replicasOf(ctx, run)
 	if err != nil {
 		return Plan{}, err
@@ -89,7 +100,7 @@ func (p Place) Plan(ctx context.Context, run Run, measure Measure) (Plan, error)
 		if len(model.Alarms(catalog.Snapshots(entries))) > 0 {
 			return Plan{Obstacle: model.ThinAlarm}, nil
 		}
-		if histories[i], err = p.Catalog.Dispensables(ctx, r.Replica, keep, r.base); err != nil {
+		if histories[i], err = candidates(r); err != nil {
 			return Plan{}, err
 		}
 	}
@@ -101,7 +112,7 @@ func (p Place) Plan(ctx context.Context, run Run, measure Measure) (Plan, error)
 	if !isEnough {
 		return Plan{Obstacle: model.ThinTooLittle}, nil
 	}
-	return Plan{Doomed: doomed, keep: keep, replicas: replicas}, nil
+	return Plan{Doomed: doomed, replicas: replicas, histories: histories}, nil
 }
 
 // replicasOf returns the replicas that a run may thin. They are those to which its source could apply a retention policy.
@@ -170,8 +181,46 @@ func deletable(histories [][]catalog.Dispensable) [][]catalog.Entry {
 
 // Execute deletes the snapshots of a plan, except those that have become protected since. A part stays until the snapshots
 // that list it are gone, so every snapshot that an interruption leaves is whole.
-func (p Place) Execute(ctx context.Context, thinning Plan) error {
-	for left := len(thinning.Doomed); left > 0; { // once for each level of nesting
+//
+// The deleted files of these snapshots move into bins. Unless the result is final, they may have kept the room, and the caller
+// must measure and plan again.
+func (p Place) Execute(ctx context.Context, thinning Plan) (isFinal bool, _ error) {
+	left := len(thinning.Doomed)
+	remaining := make([][]receive.Bin, len(thinning.replicas))
+	for i, r := range thinning.replicas {
+		deleted, err := p.deleteBins(ctx, r, thinning)
+		if err != nil {
+			return false, err
+		}
+		left -= deleted
+		if remaining[i], err = p.Pool.Bins(ctx, r.Replica); err != nil {
+			return false, err
+		}
+	}
+	if err := p.deleteSnapshots(ctx, thinning, left); err != nil {
+		return false, err
+	}
+	for i, r := range thinning.replicas {
+		bins, err := p.Pool.Bins(ctx, r.Replica)
+		if err != nil || !slices.Equal(bins, remaining[i]) {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// deleteBins deletes the doomed bins of one replica, and returns their number.
+func (p Place) deleteBins(ctx context.Context, r replica, thinning Plan) (int, error) {
+	deleted, err := p.Catalog.DeleteBins(ctx, r.Replica, func(bin receive.Bin) bool { return thinning.Doomed[bin.UUID] })
+	if len(deleted) > 0 {
+		err = errors.Join(err, p.Catalog.NoteThinned(r.Replica, model.Thinned{DeletedUntil: deleted[len(deleted)-1].Day}))
+	}
+	return len(deleted), err
+}
+
+// deleteSnapshots fails unless it deletes the given number.
+func (p Place) deleteSnapshots(ctx context.Context, thinning Plan, left int) error {
+	for left > 0 { // once for each level of nesting
 		before := left
 		for _, r := range thinning.replicas {
 			deleted, err := p.thin(ctx, r, thinning)
@@ -207,6 +256,9 @@ func (p Place) thin(ctx context.Context, r replica, thinning Plan) (int, error) 
 	deleted, err := p.Catalog.Execute(ctx, retention)
 	for _, e := range deleted {
 		event.SnapshotPruned(e.Received.Task, r.Share, e.Name).Publish(p.Log)
+	}
+	if len(deleted) > 0 {
+		err = errors.Join(err, p.Catalog.NoteThinned(current, model.Thinned{SnapshotsUntil: deleted[len(deleted)-1].Taken}))
 	}
 	return len(deleted), err
 }

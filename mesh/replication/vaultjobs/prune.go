@@ -68,7 +68,9 @@ func (svc *Service) Cancel(ctx context.Context, v *vaultpool.Vault) (operation.S
 
 // storeOrReclaim stores a snapshot. If expired snapshots or the leftovers of failed runs fill the vault, it prunes them
 // and tries once more. Unless thin is nil, it may delete further snapshots for that.
-func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload, thin *wire.Thinning) (receive.Received, error) {
+func (s *Session) storeOrReclaim(
+	ctx context.Context, u vaultpool.Upload, permit func(context.Context) *wire.Thinning,
+) (receive.Received, error) {
 	got, err := s.vault.Store(ctx, u)
 	added := u.Meter.Progress().AddedBytes
 	if err == nil {
@@ -77,7 +79,7 @@ func (s *Session) storeOrReclaim(ctx context.Context, u vaultpool.Upload, thin *
 	if !errors.Is(err, backend.ErrFull) {
 		return got, err
 	}
-	if thin != nil {
+	if thin := permit(ctx); thin != nil {
 		if stored, madeRoom, err := s.thinAndStore(ctx, u, *thin); madeRoom || err != nil {
 			return stored, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -29,6 +30,10 @@ func (svc *Service) retain(ctx context.Context, v *vaultpool.Vault, key, policy 
 		return err
 	}
 	newest := replica.Snapshots[len(replica.Snapshots)-1]
+	allCurrent := func() (time.Time, time.Duration) { return svc.Inventory.AllCurrent(svc.Me, pool.Name) }
+	if err := svc.Catalog.In(pool).CountDays(ctx, replica.Source, allCurrent); err != nil {
+		return err
+	}
 	deleted, err := svc.Catalog.In(pool).PruneReplica(ctx, replica, keep, newest.Snapshot)
 	for _, e := range deleted {
 		event.SnapshotPruned(newest.Task, key, e.Name).Publish(svc.Log)

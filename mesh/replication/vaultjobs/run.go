@@ -121,7 +121,7 @@ type Upload struct {
 	Parts      []string      // see backup.Request
 	Run        uint64
 	AsOf       time.Time
-	Thin       *wire.Thinning // nil unless the run may delete snapshots to make room
+	Thin       func(context.Context) *wire.Thinning // returns nil unless the run may delete snapshots to make room
 	Meter      *vaultpool.Meter
 	Waiting    func() // called if the rest of the run needs neither the disk nor much bandwidth
 }

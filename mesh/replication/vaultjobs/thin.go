@@ -70,15 +70,17 @@ func (s *Session) thin(ctx context.Context, u vaultpool.Upload, permit wire.Thin
 	}
 	place := s.svc.placeOf(s.vault)
 	run := thinning.Run{Thinning: permit, Key: s.task.Replica(), Lineage: shares.Lineage(s.task), Parent: u.Subject.Parent}
-	plan, err := place.Plan(ctx, run, func(candidates [][]catalog.Entry) (thinning.Fits, error) {
-		room, err := measureRoom(ctx, s.vault, candidates)
-		return room.fits(need + thinning.Headroom(need)), err
-	})
-	if err != nil || plan.Obstacle != "" {
-		return plan.Obstacle, err
-	}
-	if err := place.Execute(ctx, plan); err != nil {
-		return "", err
+	for isFinal := false; !isFinal; {
+		plan, err := place.Plan(ctx, run, func(candidates [][]catalog.Entry) (thinning.Fits, error) {
+			room, err := measureRoom(ctx, s.vault, candidates)
+			return room.fits(need + thinning.Headroom(need)), err
+		})
+		if err != nil || plan.Obstacle != "" {
+			return plan.Obstacle, err
+		}
+		if isFinal, err = place.Execute(ctx, plan); err != nil {
+			return "", err
+		}
 	}
 	result, err := s.vault.PruneAll(ctx)
 	if errors.Is(err, backend.ErrFull) {

@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 	"btrmesh/internal/step"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
@@ -188,7 +189,7 @@ func (c *contents) add(files recognised) {
 		}
 	}
 	c.snapshots = files.snapshots
-	for _, s := range c.snapshots {
+	for _, s := range seq.Filter(c.snapshots, func(s snapshot) bool { return !s.Facts.isBin() }) {
 		c.shares = append(c.shares, s.Facts.Share)
 		if s.Facts.Taken.After(c.lastWritten) {
 			c.lastWritten = s.Facts.Taken

@@ -26,7 +26,7 @@ func (v *Visit) Backup() *browse.Backup {
 		name := cmp.Or(writer.ShareName, r.Snapshots[len(r.Snapshots)-1].SetPath, r.Share)
 		b.Claims = append(b.Claims, browse.NameClaim{Source: r.Source, Key: r.Share, Name: name, Ended: writer.IsGivenUp()})
 	}
-	b.Store = func(r receive.Replica) browse.Store { return v.Files(history(r)) }
+	b.Store = func(r receive.Replica) browse.Store { return v.WithBins(r.Share, v.Files(history(r))) }
 	b.BeforeMassChange = func(r receive.Replica) (string, error) {
 		if v.Owner == "" {
 			return "", errors.New("the vault's list of pins is missing")

@@ -107,7 +107,7 @@ func parseRecord(text json.RawMessage) (record, error) {
 	}
 	switch {
 	case !isKnownVersion(r.Version):
-		return record{}, fmt.Errorf("its record has version %d, want at most %d", r.Version, filteredVersion)
+		return record{}, fmt.Errorf("its record has version %d, want at most %d", r.Version, binVersion)
 	case r.Manifest != nil:
 		return r, r.Manifest.check()
 	case r.Snapshot != nil:

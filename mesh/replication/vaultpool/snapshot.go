@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -21,7 +22,10 @@ const recordVersion = 1
 // filteredVersion is that of a snapshot that leaves files out. A reader that ignored the filter would take it for whole.
 const filteredVersion = 2
 
-func isKnownVersion(version int) bool { return version == recordVersion || version == filteredVersion }
+// binVersion is that of a bin, which a reader must not take for a snapshot of its share.
+const binVersion = 3
+
+func isKnownVersion(version int) bool { return recordVersion <= version && version <= binVersion }
 
 // record is what btrmesh adds to a snapshot file of the repository. One of its pointers is set.
 type record struct {
@@ -42,10 +46,14 @@ type facts struct {
 	Inferred   bool       `json:"inferred,omitempty"`   // restic has dropped its record
 
 	Ignored ignore.Filter `json:"ignored,omitzero"` // as in the provenance
+	BinDay  time.Time     `json:"bin_day,omitzero"` // see receive.Bin; zero unless it is one
 }
 
 func (f facts) version() int {
-	if f.Ignored.IsZero() {
+	switch {
+	case f.isBin():
+		return binVersion
+	case f.Ignored.IsZero():
 		return recordVersion
 	}
 	return filteredVersion
@@ -211,7 +219,7 @@ func (v *Vault) groupSnapshots() []receive.Replica {
 	standIns := standInsAmong(v.snapshots)
 	byShare := map[string][]receive.Received{}
 	for _, s := range v.snapshots {
-		if s.Presence == present {
+		if s.Presence == present && !s.Facts.isBin() {
 			s.Facts.Provenance = standIns.provenanceOf(s.Facts)
 			byShare[s.Facts.Share] = append(byShare[s.Facts.Share], s.received())
 		}

@@ -25,7 +25,7 @@ func (f facts) hasReusableTrees() bool { return !f.Tree.IsZero() }
 // inferRecord replaces a record that restic has dropped, going by the path, the time and the tree of the file.
 func inferRecord(file repo.Stored, byPath map[string][]snapshot) (record, error) {
 	switch {
-	case !strings.HasPrefix(file.ProgramVersion, programName) || len(file.Paths) != 1:
+	case !strings.HasPrefix(file.ProgramVersion, programName) || len(file.Paths) != 1 || strings.HasPrefix(file.Paths[0], binsPath+"/"):
 		return record{}, errForeign
 	case file.Paths[0] == manifestPath:
 		return record{Manifest: &manifest{}}, nil

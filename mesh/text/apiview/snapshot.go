@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -65,6 +66,10 @@ func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.S
 	}
 	if c.Pin != nil {
 		shown.Pin = new(pin(*c.Pin))
+	}
+	if !c.DeletedUntil.IsZero() {
+		shown.Warnings = append(shown.Warnings,
+			phrase.Sprintf("this includes the files that were deleted from the share up to %s", c.DeletedUntil.Format(time.DateOnly)))
 	}
 	for _, o := range c.Objections {
 		warning := fmt.Sprintf("%s is kept: %s", o.Snapshot, o.Reason)

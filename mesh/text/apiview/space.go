@@ -61,6 +61,9 @@ func (svc *Service) spaceOption(subject string, o space.Option) control.SpaceOpt
 		if o.Unsent > 0 {
 			shown.Text += fmt.Sprintf(", %d of them unsent", o.Unsent)
 		}
+		if o.DeletedFiles {
+			shown.Text += ", and the files that were deleted by then"
+		}
 		shown.Command = deleteBefore(subject, o.Snapshot)
 	case space.DeletePinned:
 		shown.Text = fmt.Sprintf("the pinned snapshot of %s from %s", subject, taken)

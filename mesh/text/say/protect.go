@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/glossary"
 	"btrmesh/mesh/text/sharecount"
+	"btrmesh/state/task"
 )
 
 // maxListedShares is the number of shares above which the new copies in a place are only counted.
@@ -36,7 +37,7 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 		text := phrase.Option("--every 1h", "every hour") + " is usual for a vault, because a provider may bill each copy"
 		facts = append(facts, control.Fact{Name: "note", Text: text})
 	}
-	if p.Policy.Thins() {
+	if p.Policy.WhenFull == task.Thin {
 		facts = append(facts,
 			control.Fact{Name: "when full", Text: phrase.Sprintf("delete the oldest snapshots there, but keep %s", p.Policy.MinimumHistory())})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
+	"btrmesh/state/task"
 )
 
 // Reach is the shortest history in a place that is thinned when it is full.
@@ -16,7 +17,7 @@ type Reach struct {
 	OldestAt        time.Time
 }
 
-// Reaches returns the Reach of each place that a local task may thin, by name.
+// Reaches returns the Reach of each place that the owner has told a local task to thin, by name.
 func Reaches(st control.Status) []Reach {
 	copies := map[subvolume][]control.Copy{}
 	for _, p := range st.Protection {
@@ -24,7 +25,7 @@ func Reaches(st control.Status) []Reach {
 	}
 	var all []Reach
 	for _, t := range st.Send {
-		if !t.Enabled || !t.Thins() {
+		if !t.Enabled || t.WhenFull != task.Thin {
 			continue
 		}
 		for _, c := range copies[subvolume{st.Node.Appliance, t.Pool, t.Share}] {

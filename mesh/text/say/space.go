@@ -13,7 +13,7 @@ var spaceWords = map[string]string{
 	"read_only_share": "read-only share", "deleted_share": "deleted share", "unfinished_copy": "unfinished copy",
 	"live": "live data", "other_subvolume": "other subvolumes", "newest": "newest snapshot", "pinned": "pins",
 	"before_rollback": "state before a rollback", "guard": "guard pins", "protected": "protected snapshots",
-	"unsent": "unsent snapshots", "retention": "retention rules",
+	"unsent": "unsent snapshots", "retention": "retention rules", "deleted_files": "deleted files",
 }
 
 // SpaceKind names the kind of a use.

@@ -157,7 +157,7 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	case h.Free < least:
 		list = append(list, apiview.Condition(warncode.PoolLowSpace, phrase.Of(pool),
 			hint.List{hint.Shell("sudo btrfs filesystem usage %s", path)},
-			"pool %s has %s free; nothing is received into its last %d%%.", pool, phrase.Size(h.Free), pools.ReservePercent))
+			"pool %s has %s free; nothing is received into its last %s.", pool, phrase.Size(h.Free), phrase.Size(least)))
 	}
 	if h.BalancePaused {
 		return append(list, apiview.Condition(warncode.PoolBalancePaused, phrase.Of(pool),

@@ -221,7 +221,8 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	r.RecoveryTests = svc.recoveryTests(me, inv)
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv), svc.isolatedVolumes(me),
 		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), svc.placesOnSameDisk(me, inv, r.Shares),
-		failedRecoveryTests(r.RecoveryTests), unknownOwners, forgotten, failedHooks(me, r.Tasks), svc.unverifiedCopies(r.Shares))
+		failedRecoveryTests(r.RecoveryTests), unknownOwners, forgotten, failedHooks(me, r.Tasks), svc.unverifiedCopies(r.Shares),
+		svc.thinnedPlaces(r.Shares))
 	r.Conditions = WorstFirst(svc.withRefusals(svc.withShares(list, inv, r.Shares), me, inv))
 	svc.identify(r.Conditions)
 	scopeParts(r.Conditions, tree)

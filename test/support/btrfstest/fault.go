@@ -30,6 +30,7 @@ const (
 	OpReplicas        Op = "Replicas"
 	OpFind            Op = "Find"
 	OpDelete          Op = "Delete"
+	OpSaveDeleted     Op = "SaveDeleted"
 	OpSweep           Op = "Sweep"
 	OpChanged         Op = "Changed"
 	OpRestore         Op = "Restore"

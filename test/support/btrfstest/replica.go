@@ -20,6 +20,7 @@ type replica struct {
 	path          string // relative to the pool
 	snapshots     []receive.Received
 	promoted      *receive.Promotion
+	bins          []receive.Bin
 }
 
 // replica returns the replica of a source's share, or nil.

@@ -1,0 +1,157 @@
+package vaultpool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/files/browse"
+	"btrmesh/vault/repo"
+	"btrmesh/vault/tree"
+)
+
+// binsPath is the directory of all bins in the repository's trees. A bin is a snapshot with the directories DATE/BATCH below
+// the name of its share. Adding a batch replaces that snapshot.
+const binsPath = "/.btrmesh-deleted"
+
+func (f facts) isBin() bool { return !f.BinDay.IsZero() }
+
+// bins returns the bins of a replica, oldest first. After a crash, a bin may be there twice.
+func (v *Vault) bins(key string) (bins []snapshot) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, s := range v.snapshots {
+		if s.Facts.isBin() && s.Facts.Share == key && s.Presence == present {
+			bins = append(bins, s)
+		}
+	}
+	slices.SortFunc(bins, func(a, b snapshot) int {
+		return cmp.Or(a.Facts.BinDay.Compare(b.Facts.BinDay), a.Facts.Received.Compare(b.Facts.Received))
+	})
+	return bins
+}
+
+func (d disk) Bins(_ context.Context, replica receive.Replica) (bins []receive.Bin, _ error) {
+	for _, s := range d.vault.bins(replica.Share) {
+		bins = append(bins, receive.Bin{Day: s.Facts.BinDay, UUID: s.Facts.Local})
+	}
+	return bins, nil
+}
+
+func (d disk) DeleteBin(ctx context.Context, _ receive.Replica, bin receive.Bin) error {
+	return d.vault.delete(ctx, bin.UUID)
+}
+
+// SaveDeleted writes only trees. It leaves out a batch whose trees the vault has lost.
+func (d disk) SaveDeleted(ctx context.Context, _ receive.Replica, batch receive.Batch) error {
+	v := d.vault
+	defer v.Hold(ctx)()
+	replaces := false
+	save := func(ctx context.Context, w *repo.Writer) error {
+		deleted, err := v.deletedIn(ctx, w, batch)
+		if deleted == nil {
+			return err
+		}
+		deleted.Name = batch.Name
+		var root tree.Node
+		if root, replaces, err = v.binWith(ctx, w, batch, *deleted); err != nil {
+			return err
+		}
+		return v.commitBin(ctx, w, batch, root)
+	}
+	err := v.read(ctx, func(ctx context.Context, r *repo.Reader) error { return v.findRemoval(ctx, r, batch) })
+	if errors.Is(err, errHasRemoval) { // a full vault refuses to begin writing
+		err = v.write(ctx, save)
+	}
+	if IsDamage(err) {
+		v.set.Log.Warn("deleted files not kept", "vault", v.name, "share", batch.Last.Share, "err", err)
+		return v.requestCheck()
+	}
+	if err != nil || !replaces {
+		return err
+	}
+	return v.delete(ctx, batch.Into.UUID)
+}
+
+var errHasRemoval = errors.New("the next snapshot lacks a path")
+
+// findRemoval returns errHasRemoval unless a batch is certainly empty.
+func (v *Vault) findRemoval(ctx context.Context, r *repo.Reader, batch receive.Batch) error {
+	last, next, err := v.treesOf(ctx, r, batch)
+	if err != nil {
+		return err
+	}
+	return next.EachDifference(ctx, last, ".", func(d tree.Difference) error {
+		if d.IsRemoved {
+			return errHasRemoval
+		}
+		return nil
+	})
+}
+
+func (v *Vault) treesOf(ctx context.Context, r *repo.Reader, batch receive.Batch) (last, next *tree.Tree, err error) {
+	if last, err = v.openTree(ctx, r, batch.Last.UUID); err != nil {
+		return nil, nil, err
+	}
+	next, err = v.openTree(ctx, r, batch.Next.UUID)
+	return last, next, err
+}
+
+func (v *Vault) deletedIn(ctx context.Context, w *repo.Writer, batch receive.Batch) (*tree.Node, error) {
+	last, next, err := v.treesOf(ctx, w.Reader, batch)
+	if err != nil {
+		return nil, err
+	}
+	return tree.SaveDeleted(ctx, w, last, next, batch.Last.ShareUUID == batch.Next.ShareUUID)
+}
+
+// binWith stores the root of the batch's bin with the batch in it. It starts a new bin if that one is damaged.
+func (v *Vault) binWith(ctx context.Context, w *repo.Writer, batch receive.Batch, deleted tree.Node) (_ tree.Node, replaces bool, _ error) {
+	date := batch.Last.Taken.UTC().Format(time.DateOnly)
+	if !batch.Into.UUID.IsZero() {
+		bin, err := v.openTree(ctx, w.Reader, batch.Into.UUID)
+		var root tree.Node
+		if err == nil {
+			root, err = bin.With(ctx, w, deleted, date)
+		}
+		if !IsDamage(err) {
+			return root, err == nil, err
+		}
+	}
+	var empty *tree.Tree
+	root, err := empty.With(ctx, w, deleted, date)
+	return root, false, err
+}
+
+func (v *Vault) commitBin(ctx context.Context, w *repo.Writer, batch receive.Batch, root tree.Node) (err error) {
+	of := batch.Last
+	f := facts{Local: newUUID(), Path: binsPath + "/" + of.Share, BinDay: batch.Day}
+	f.Sidecar = receive.Sidecar{
+		Schema: sidecarSchema, Received: v.set.Now(),
+		Source: of.Source, SourceName: of.SourceName, Share: of.Share, Snapshot: f.Local, Taken: batch.Day,
+	}
+	if f.Tree, err = tree.Wrap(ctx, w, root, f.Path); err != nil {
+		return err
+	}
+	s := snapshot{Tree: f.Tree, Facts: f}
+	if s.File, err = v.commit(ctx, w, s, nil); err != nil {
+		return err
+	}
+	return v.addSnapshot(s)
+}
+
+// WithBins adds the deleted files of a replica to the store of its snapshots.
+func (v *Vault) WithBins(key string, whole browse.Store) browse.Store {
+	var bins []browse.VaultSnapshot
+	for _, s := range v.bins(key) {
+		bins = append(bins, browse.VaultSnapshot{Name: btrfs.SnapshotName(s.Facts.BinDay), Root: s.Tree, Path: s.Facts.Path})
+	}
+	if len(bins) == 0 {
+		return whole
+	}
+	return browse.WithBins(whole, browse.NewVaultBins(v.State().poolUUID().String()+key, bins, v.read))
+}
