@@ -85,6 +85,7 @@ const (
 	shareForgotten    trouble = "share-forgotten"
 	serverReinstalled trouble = "server-reinstalled"
 	lostWhileCopying  trouble = "lost-while-copying"
+	briefFileLost     trouble = "brief-file-lost"
 	historyShort      trouble = "history-short"
 	partsBehind       trouble = "parts-behind"
 	olderDiskFirst    trouble = "older-disk-first"
@@ -108,7 +109,7 @@ var (
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
-		historyShort,
+		historyShort, briefFileLost,
 		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst,
 	}
 )
@@ -243,6 +244,7 @@ var (
 		{vaultDisk, plain, machineImaged},
 		{vaultDisk, plain, vaultEdited},
 		{vaultDisk, plain, historyShort},
+		{threeTwoOne, plain, briefFileLost},
 		{threeTwoOne, flattened, sourceDiskDead},
 		{threeTwoOne, converted, sourceDiskDead},
 		{threeTwoOne, filesIgnored, sourceDiskDead},

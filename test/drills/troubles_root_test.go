@@ -57,6 +57,7 @@ var troubleScripts = map[trouble]func(*drill){
 	shareForgotten:    (*drill).forgetShare,
 	serverReinstalled: (*drill).reinstallServer,
 	lostWhileCopying:  (*drill).loseSourceWhileCopying,
+	briefFileLost:     (*drill).loseBriefFile,
 	historyShort:      (*drill).shortenHistory,
 	partsBehind:       (*drill).loseDiskWithPartsBehind,
 	olderDiskFirst:    (*drill).recoverFromOlderDisk,

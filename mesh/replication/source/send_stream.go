@@ -102,7 +102,7 @@ func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 // returns the announced size, or 0 if none was known yet.
 func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (estimate int64, err error) {
 	var impatience <-chan time.Time
-	if s.thin == nil { // otherwise the target needs the size to make room
+	if !s.expectsShortage() { // otherwise the target needs the size to make room
 		impatience = time.After(estimateWait)
 	}
 	select {

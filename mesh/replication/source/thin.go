@@ -64,13 +64,19 @@ func (s *sending) permit(ctx context.Context) (permit *wire.Thinning) {
 	return permit
 }
 
+// expectsShortage reports whether the run has to wait for its size, so that its pool can make room. With the default history, only
+// a retry does.
+func (s *sending) expectsShortage() bool {
+	return s.task.WhenFull == task.Thin || (s.task.Thins() && s.task.Failures > 0)
+}
+
 // permitFor is like permit for a stream to a pool. It spares a run that fits by far the cost of looking for alarms. If other
 // runs take the room meanwhile, it fails once.
 func (s *sending) permitFor(ctx context.Context, estimate int64) *wire.Thinning {
 	const margin = 8
 	room := s.have.FreeBytes - min(s.have.ReserveBytes, s.have.FreeBytes)
 	fitsByFar := uint64(max(estimate, 0)) < room/margin && !s.have.HasQuota
-	if fitsByFar && s.task.WhenFull != task.Thin {
+	if fitsByFar && !s.expectsShortage() {
 		return nil
 	}
 	return s.permit(ctx)
