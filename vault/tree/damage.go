@@ -65,3 +65,33 @@ func (s *damageSearch) note(at place, err error) error {
 	s.paths = append(s.paths, at.path)
 	return nil
 }
+
+// SaveIntact stores a copy of t without the paths that DamagedFiles would return. It returns its root, or nil if that is lost.
+func (t *Tree) SaveIntact(ctx context.Context, saver Saver) (*Node, error) {
+	return t.saveIntact(ctx, saver, rootPlace, t.root)
+}
+
+func (t *Tree) saveIntact(ctx context.Context, saver Saver, at place, n Node) (_ *Node, err error) {
+	var entries Encoder
+	if n.IsDir() {
+		err = t.eachChild(ctx, at, &n, func(at place, child *Node) error {
+			intact, err := t.saveIntact(ctx, saver, at, *child)
+			if intact == nil {
+				return err
+			}
+			return entries.Add(intact)
+		})
+	} else {
+		_, err = n.Spans(t.blobs)
+	}
+	if isDamage(err) {
+		return nil, nil
+	}
+	if err == nil && n.IsDir() {
+		n.Subtree, err = saver.Save(ctx, format.TreeBlob, entries.Finish())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &n, nil
+}

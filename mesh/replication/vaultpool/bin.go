@@ -61,7 +61,7 @@ func (d disk) SaveDeleted(ctx context.Context, _ receive.Replica, batch receive.
 		if root, replaces, err = v.binWith(ctx, w, batch, *deleted); err != nil {
 			return err
 		}
-		return v.commitBin(ctx, w, batch, root)
+		return v.commitBin(ctx, w, batch.Last.Subject, batch.Day, root)
 	}
 	err := v.read(ctx, func(ctx context.Context, r *repo.Reader) error { return v.findRemoval(ctx, r, batch) })
 	if errors.Is(err, errHasRemoval) { // a full vault refuses to begin writing
@@ -127,12 +127,11 @@ func (v *Vault) binWith(ctx context.Context, w *repo.Writer, batch receive.Batch
 	return root, false, err
 }
 
-func (v *Vault) commitBin(ctx context.Context, w *repo.Writer, batch receive.Batch, root tree.Node) (err error) {
-	of := batch.Last
-	f := facts{Local: newUUID(), Path: binsPath + "/" + of.Share, BinDay: batch.Day}
+func (v *Vault) commitBin(ctx context.Context, w *repo.Writer, of receive.Subject, day time.Time, root tree.Node) (err error) {
+	f := facts{Local: newUUID(), Path: binsPath + "/" + of.Share, BinDay: day}
 	f.Sidecar = receive.Sidecar{
 		Schema: sidecarSchema, Received: v.set.Now(),
-		Source: of.Source, SourceName: of.SourceName, Share: of.Share, Snapshot: f.Local, Taken: batch.Day,
+		Source: of.Source, SourceName: of.SourceName, Share: of.Share, Snapshot: f.Local, Taken: day,
 	}
 	if f.Tree, err = tree.Wrap(ctx, w, root, f.Path); err != nil {
 		return err
@@ -142,6 +141,36 @@ func (v *Vault) commitBin(ctx context.Context, w *repo.Writer, batch receive.Bat
 		return err
 	}
 	return v.addSnapshot(s)
+}
+
+// salvageBins replaces the bins among some damaged snapshots with their intact files. No run can upload the others again, and
+// their damage would stop every prune.
+func (v *Vault) salvageBins(ctx context.Context, damaged []btrfs.UUID) error {
+	for _, local := range damaged {
+		s, _ := v.snapshot(local)
+		if !s.Facts.isBin() {
+			continue
+		}
+		err := v.write(ctx, func(ctx context.Context, w *repo.Writer) error {
+			bin, err := v.openTree(ctx, w.Reader, local)
+			if err != nil {
+				return err
+			}
+			root, err := bin.SaveIntact(ctx, w)
+			if root == nil {
+				return err
+			}
+			return v.commitBin(ctx, w, s.Facts.Subject, s.Facts.BinDay, *root)
+		})
+		if err != nil && !IsDamage(err) {
+			return err
+		}
+		v.set.Log.Warn("deleted files lost to damage", "vault", v.name, "share", s.Facts.Share, "day", s.Facts.BinDay.Format(time.DateOnly))
+		if err := v.delete(ctx, local); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // WithBins adds the deleted files of a replica to the store of its snapshots.

@@ -80,7 +80,10 @@ func (v *Vault) Repair(ctx context.Context, found Findings) (affected []btrfs.UU
 		affected = v.localsOf(remaining.Damaged)
 		return err
 	})
-	return affected, err
+	if err != nil {
+		return affected, err
+	}
+	return affected, v.salvageBins(ctx, affected)
 }
 
 // Restored counts the snapshots whose files had disappeared.

@@ -7,10 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/text/glossary"
 )
@@ -109,6 +111,9 @@ func (s Style) settingSentences(c control.SettingsChange, isLocalOnly bool) (sen
 		switch {
 		case one.Name == setting.KeepThere:
 			sentences = append(sentences, "History: "+historyChange(c)+".")
+			if deletedFilesLast(c.After) < deletedFilesLast(c.Before) {
+				sentences = append(sentences, "Deleted files go with that history, instead of lasting "+quantity.InWords(deletedFilesLast(c.Before))+".")
+			}
 			mayThinMore = true
 		case one.Name == setting.KeepHere && isLocalOnly:
 			sentences = append(sentences, "History: "+change+".")
@@ -128,6 +133,11 @@ func (s Style) settingSentences(c control.SettingsChange, isLocalOnly bool) (sen
 			reach(c.After, c.AfterSeconds), c.After.MinimumHistory()))
 	}
 	return sentences
+}
+
+func deletedFilesLast(settings control.TaskSettings) time.Duration {
+	keep, _ := plan.ParseKeep(settings.KeepTarget) // stored rules are valid
+	return min(keep.Reach(), model.DeletedFilesLast)
 }
 
 func historyChange(c control.SettingsChange) string {
