@@ -61,8 +61,8 @@ func TestPolicyEdit_KeepsAndNamesALongerHistory(t *testing.T) {
 		if a.Shown("docs-nas-b").Thins() || !a.Shown("photos-nas-b").Thins() {
 			t.Errorf("only photos should be thinned")
 		}
-		wantWords(t, exceptionsOf(a, "everything"), "docs → nas-b:tank: keep there ", "when full stop")
-		a.Browse().WantText("/policies/everything", "when full stop")
+		wantWords(t, exceptionsOf(a, "everything"), "docs → nas-b:tank: keep there ", "when full auto")
+		a.Browse().WantText("/policies/everything", "when full auto")
 
 		a.Set("docs-nas-b", `{"keep_target":"1y","when_full":"thin"}`)
 		if listed := exceptionsOf(a, "everything"); listed != "" {

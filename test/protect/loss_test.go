@@ -97,7 +97,7 @@ func TestAdoptCopies_SaysThatTheOldDiskIsUnknown(t *testing.T) {
 
 //test:full
 func TestFullPlace_OffersNoDeletionThatIsNotEnough(t *testing.T) {
-	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		p.fill(4, 0)
 		p.replaceVideo("docs", 8)
 		failure := p.a.WantSyncFailure("needs a larger disk, of at least 1.3 MiB; docs has the most to copy.").Error.Text()
@@ -118,7 +118,7 @@ func TestFullPlace_OffersNoDeletionThatIsNotEnough(t *testing.T) {
 
 //test:full
 func TestFullPlace_NamesTheShareWhoseHistoryHoldsTheSpace(t *testing.T) {
-	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		p.fill(4, 0)
 		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, videoBytes)})
 		p.a.WantSyncFailure("Thinning makes room by deleting 2 snapshots of photos, photos/raw, taken up to ")
@@ -137,7 +137,7 @@ func TestFullPlace_NamesTheShareWhoseHistoryHoldsTheSpace(t *testing.T) {
 
 //test:full
 func TestFullPlace_OffersNoThinningDuringAnAlarm(t *testing.T) {
-	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		p.fill(4, 0)
 		p.a.Write("docs", meshtest.NumberedFiles(0, 20, meshtest.Blob(99, videoBytes)))
 		if failure := p.a.WantSyncFailure("not offered while an alarm is open").Error.Text(); strings.Contains(failure, "--when-full") {

@@ -6,12 +6,11 @@ import (
 	"slices"
 	"testing"
 
-	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 )
 
 func TestFullPlace_MakeRoomShowsTheMeasuredResult(t *testing.T) {
-	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		p.fill(4, 0)
 		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, videoBytes)})
 		p.a.WantSyncFailure("Thinning makes room")

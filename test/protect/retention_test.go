@@ -129,7 +129,7 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 		b.Fake.Resize(uint64(before) << 20)
 		a.Write("photos", map[string]string{"big": meshtest.Blob(9, 1<<20)})
 		time.Sleep(2 * time.Minute)
-		a.WantFailure(task, problem.CodeNoSpace, "the reserve is 5%")
+		a.WantFailure(task, problem.CodeNoSpace, "the reserve is ")
 		if there := len(b.Committed(a, "photos")); there != before {
 			t.Errorf("%d snapshots on the target, want %d", there, before)
 		}

@@ -35,6 +35,8 @@ func withFillingPlace(t *testing.T, set task.Patch, test func(p *fillingPlace)) 
 	})
 }
 
+func stopWhenFull() task.Patch { return task.Patch{WhenFull: new(task.Stop)} }
+
 func thinTo(rules string) task.Patch {
 	return task.Patch{WhenFull: new(task.Thin), KeepAtLeast: &rules}
 }
@@ -95,7 +97,7 @@ func (p *fillingPlace) wantUnthinned(reason string) {
 
 //test:full
 func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
-	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		p.fill(5, 0)
 		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, videoBytes)})
 		p.wantUnthinned("sudo btrmesh policy edit everything --when-full thin")
@@ -182,7 +184,7 @@ func TestThin_MakesRoomInAQuota(t *testing.T) {
 
 //test:full
 func TestThin_SparesTheSharesOfOtherPolicies(t *testing.T) {
-	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		p.a.MustEditPolicy(control.SetPolicy{Exclude: []string{"music*"}, Set: thinTo("last=1")})
 		p.fill(5, 48*time.Hour)
 		p.a.NewShare("music", map[string]string{"song": meshtest.Blob(99, videoBytes)})
@@ -214,7 +216,7 @@ func TestThin_DeletesNothingForRansomware(t *testing.T) {
 }
 
 func TestThin_ApplyRestoresTheExportedSetting(t *testing.T) {
-	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		stops := p.a.MustExport()
 		p.a.MustEditPolicy(control.SetPolicy{Set: thinTo("1 year")})
 		thins := p.a.MustExport()

@@ -122,8 +122,8 @@ func TestSpace_RefusedBeforeSending(t *testing.T) {
 		a.Write("photos", map[string]string{"big": meshtest.Blob(1, 1<<20)})
 		time.Sleep(time.Minute)
 		a.WantFailure(task, problem.CodeNoSpace,
-			"nas-b:tank has 1.0 MiB free, the run needs ~1.0 MiB and the reserve is 5%. Nothing was sent.")
-		a.WantState(task, control.StateRefused, "the reserve is 5%")
+			"nas-b:tank has 1.0 MiB free, the run needs ~1.0 MiB and the reserve is 51.2 KiB. Nothing was sent.")
+		a.WantState(task, control.StateRefused, "the reserve is 51.2 KiB")
 		if got := a.Last(task).DataBytes; got != 0 {
 			t.Errorf("%d data bytes", got)
 		}
@@ -183,7 +183,7 @@ func TestSpace_ConcurrentRunsKeepReserve(t *testing.T) {
 		if !done(tasks[1]) {
 			t.Errorf("neither run succeeded: %q, %q", a.RunLog(tasks[0]), a.RunLog(tasks[1]))
 		}
-		a.WantFailure(tasks[0], problem.CodeNoSpace, "the reserve is 5%")
+		a.WantFailure(tasks[0], problem.CodeNoSpace, "the reserve is 153.6 KiB")
 	})
 }
 

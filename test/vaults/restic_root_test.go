@@ -306,7 +306,8 @@ func TestRestic_CopyToItsOwnRepository(t *testing.T) {
 func TestRestic_RecoveryFailsIfItPassesOverEverything(t *testing.T) {
 	withRestic(t, func(a, spare *meshtest.Member, u *resticUser) {
 		a.Halt()
-		u.run("forget --host nas-a --unsafe-allow-remove-all; backup", u.fileWith("the owner's own backup"))
+		u.run("forget --host nas-a --unsafe-allow-remove-all")
+		u.run("backup", u.fileWith("the owner's own backup"))
 		added, err := spare.AddVault(spare.Ctx(), control.AddVault{Name: "usb", Location: u.Dir, Key: u.Key})
 		spare.Check(err)
 		wantWarning(a.T, phrase.Strings(added.Warnings), "1 snapshot of other programs")

@@ -32,8 +32,8 @@ func TestRoom_EnforcesReserveAndQuota(t *testing.T) {
 	}
 }
 
-func TestReserve_FivePercent(t *testing.T) {
-	for total, want := range map[uint64]uint64{0: 0, 99: 0, 1000: 50, 1 << 40: (1 << 40) / 100 * 5} {
+func TestReserve_FivePercentUpToTenGiB(t *testing.T) {
+	for total, want := range map[uint64]uint64{0: 0, 99: 0, 1000: 50, 100 << 30: 5 << 30, 4 << 40: 10 << 30} {
 		if got := Reserve(btrfs.Space{Total: total}); got != want {
 			t.Errorf("reserve of %d is %d, want %d", total, got, want)
 		}

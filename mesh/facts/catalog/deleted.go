@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs/receive"
@@ -19,6 +20,8 @@ import (
 // maxBins limits the bins of a replica while its Countdown stands still. It has fewer otherwise.
 const maxBins = 34
 
+func countdownRecord(source string) string { return countdownPrefix + strings.ToLower(source) }
+
 // binning says which deleted files a replica keeps. The zero value keeps none.
 type binning struct {
 	lasts     time.Duration
@@ -27,7 +30,7 @@ type binning struct {
 }
 
 func (r reading) binning(replica receive.Replica, keep plan.Keep) binning {
-	return binning{min(keep.Reach(), model.DeletedFilesLast), r.stored[countdownPrefix+replica.Source].Countdown, r.clock.Now}
+	return binning{min(keep.Reach(), model.DeletedFilesLast), r.stored[countdownRecord(replica.Source)].Countdown, r.clock.Now}
 }
 
 func (b binning) hasExpired(bin receive.Bin) bool {
@@ -127,7 +130,7 @@ func (p *Pool) CountDays(ctx context.Context, source string, current func() (asO
 	if err != nil {
 		return err
 	}
-	countdown := r.stored[countdownPrefix+source].Countdown
+	countdown := r.stored[countdownRecord(source)].Countdown
 	if !countdown.IsDue(r.clock.Now) {
 		return nil
 	}
@@ -136,7 +139,7 @@ func (p *Pool) CountDays(ctx context.Context, source string, current func() (asO
 	if !hasChanged {
 		return nil
 	}
-	if err := p.changeRecord(countdownPrefix+source, false, func(r *record) { r.Countdown = countdown }); err != nil {
+	if err := p.changeRecord(countdownRecord(source), false, func(r *record) { r.Countdown = countdown }); err != nil {
 		return fmt.Errorf("count the days of deleted files: %w", err)
 	}
 	replicas, err := p.disk.Replicas.Replicas(ctx)

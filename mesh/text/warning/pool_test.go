@@ -90,9 +90,9 @@ func TestHealthConditions(t *testing.T) {
 			"critical: pool tank is out of metadata space, although 1.0 TiB are free for data. | delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 /mnt/tank | if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE /mnt/tank",
 		},
 		"nearly full": {
-			btrfs.Health{Total: 4 * tib, Free: tib / 8},
+			btrfs.Health{Total: 4 * tib, Free: tib / 128},
 			false,
-			"degraded: pool tank has 128.0 GiB free; nothing is received into its last 5%. | sudo btrfs filesystem usage /mnt/tank",
+			"degraded: pool tank has 8.0 GiB free; nothing is received into its last 10.0 GiB. | sudo btrfs filesystem usage /mnt/tank",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
