@@ -59,7 +59,7 @@ func TestDeletedFiles_LastThirtyDaysOrTheChosenHistory(t *testing.T) {
 			p.liveBriefly("photos/raw", "brief", "ten minutes")
 			p.passDays(days)
 			p.wantRestorable("photos/raw/brief", "ten minutes")
-			p.passDays(4)
+			p.passDays(5)
 			p.wantExpired("photos/raw/brief")
 		})
 	}
@@ -98,9 +98,9 @@ func TestFullPlace_GivesUpOldHistoryAndThenDeletedFiles(t *testing.T) {
 		video := func(seed byte) string { return meshtest.Blob(100+seed, videoBytes) }
 		p.a.Write("photos", map[string]string{"ancient": video(0)})
 		p.change()
-		p.passDays(1)
+		p.passDays(9)
 		p.a.Check(p.a.Fake.RemoveFile("photos", "ancient"))
-		p.passDays(50)
+		p.passDays(42)
 		p.liveBriefly("photos", "older", video(1))
 		p.passDays(2)
 		p.liveBriefly("photos", "newer", video(2))

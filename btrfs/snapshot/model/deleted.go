@@ -72,7 +72,7 @@ func (c Countdown) Advance(asOf, now time.Time, interval time.Duration) (_ Count
 	if waited < countdownStep {
 		return c, false
 	}
-	c.Margin = countdownStep + max(interval, 24*time.Hour)
+	c.Margin = countdownStep + max(2*interval, 24*time.Hour) // a run may precede those of the other shares, and then follow them
 	if waited > c.Margin && !c.AsOf.IsZero() {
 		c.Pauses = append(slices.Clip(c.Pauses), Pause{c.AsOf, asOf})
 	}

@@ -25,7 +25,7 @@ func TestCountdown_CountsOnlyWhileAllSharesAreCurrent(t *testing.T) {
 			return d
 		}},
 		"a weekly share": {
-			interval: 7 * day, currentAt: func(d time.Duration) time.Duration { return d.Truncate(7 * day) }, least: 37 * day, most: 43 * day,
+			interval: 7 * day, currentAt: func(d time.Duration) time.Duration { return d.Truncate(7 * day) }, least: 37 * day, most: 50 * day,
 		},
 		"a year ahead for a day": {least: 30 * day, most: 34 * day, clock: func(d time.Duration) time.Duration {
 			if 5*day <= d && d < 6*day {
