@@ -157,7 +157,8 @@ func (p *Pool) IsAsTaken(ctx context.Context, s Snapshot) (same bool, err error)
 // newer tree leaves are read. fs is any open file on the file system. IsAsMade needs CAP_SYS_ADMIN.
 func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 	transID, at := s.OTransID, s.OTime
-	if !s.ReceivedUUID.IsZero() && s.RTransID >= transID {
+	wasSealed := !s.ReceivedUUID.IsZero() || s.STransID == gapSealID
+	if wasSealed && s.RTransID >= transID {
 		transID, at = s.RTransID, s.RTime
 	}
 	if s.CTransID <= transID {

@@ -35,7 +35,8 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 			return
 		}
 		lost := &tails{fs: s.snapshot, lost: found.lost}
-		for _, part := range []iter.Seq2[*sendstream.Command, error]{lost.commands, orphaned.commands, s.stubs(ctx)} {
+		parts := []iter.Seq2[*sendstream.Command, error]{lost.commands, orphaned.commands, s.flagCommands(found.flagChanges), s.stubs(ctx)}
+		for _, part := range parts {
 			for c, err := range part {
 				if !yield(c, err) {
 					return

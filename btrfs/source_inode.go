@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/property"
 	"btrmesh/btrfs/snapshot/inodes"
 )
 
@@ -25,7 +26,7 @@ func (s *inodeSource) Inode(number uint64) (inodes.Inode, error) {
 		if it.Kind > fstree.TypeXattr && file.Mode&unix.S_IFMT == unix.S_IFDIR {
 			break
 		}
-		if err := addItem(&file, it); err != nil {
+		if err := s.addItem(&file, it); err != nil {
 			return inodes.Inode{}, err
 		}
 	}
@@ -37,17 +38,24 @@ func (s *inodeSource) Inode(number uint64) (inodes.Inode, error) {
 }
 
 // addItem adds what an item says to the description of its inode. The items must come in the order of their keys.
-func addItem(file *inodes.Inode, it fstree.Item) error {
+func (s *inodeSource) addItem(file *inodes.Inode, it fstree.Item) error {
 	switch it.Kind {
 	case fstree.TypeInodeItem:
-		*file = describeInode(fstree.FullInodeOf(it))
+		found := fstree.FullInodeOf(it)
+		*file = describeInode(found)
+		file.Flags = s.nowInfo.ownFlags(found.FileInode)
 	case fstree.TypeXattr:
 		xattrs, err := fstree.NamedItems(it.Data)
 		if err != nil {
 			return err
 		}
 		for _, x := range xattrs {
-			file.Xattrs = append(file.Xattrs, inodes.Xattr{Name: x.Name, Value: x.Value})
+			if x.Name == property.SavedFlags {
+				file.Flags |= fstree.ParseFlags(x.Value)
+			}
+			if !property.IsAboutFlags(x.Name) {
+				file.Xattrs = append(file.Xattrs, inodes.Xattr{Name: x.Name, Value: x.Value})
+			}
 		}
 	case fstree.TypeExtentData:
 		return addFirstExtent(file, it)

@@ -16,6 +16,8 @@ type survey struct {
 	flags InodeFlags // of all inodes that were seen
 	lost  []tail     // see tails and regrown
 
+	flagChanges []flagChange
+
 	// extents lists the data that SEND will read, in its order. It is only valid if listsAll is set.
 	extents  []fileRange
 	listsAll bool
@@ -73,7 +75,12 @@ func (s *sendPlan) survey(ctx context.Context) (*survey, error) {
 
 // surveySince returns the first transaction that the survey covers. Any leaf that is not shared with the parent
 // may have an omitted tail.
-func (s *sendPlan) surveySince() uint64 { return min(s.since(), s.ownLeaf) }
+func (s *sendPlan) surveySince() uint64 {
+	if s.flagScope == AllFlags {
+		return 0
+	}
+	return min(s.since(), s.ownLeaf)
+}
 
 // surveyFollowsChange reports whether the survey reads no more than the leaves that are newer than the parent.
 func (s *sendPlan) surveyFollowsChange() bool { return s.surveySince() == s.since() }
@@ -87,6 +94,7 @@ func (s *sendPlan) readSurvey(ctx context.Context) (*survey, error) {
 	isIncremental := s.parentDir != nil
 	size := s.newEstimator()
 	reads := s.newDataFinder()
+	flagged := s.newFlagFinder()
 	short := &tails{fs: s.snapshot, since: s.ownLeaf, sector: uint64(info.sectorSize)}
 	grown := &regrown{
 		snapshot: s.snapshot, parent: fstree.Cursor{Subvolume: s.parentDir, ReadAhead: s.ownLeaf == 0}, since: s.ownLeaf, sector: short.sector,
@@ -95,6 +103,9 @@ func (s *sendPlan) readSurvey(ctx context.Context) (*survey, error) {
 	found := &survey{since: s.surveySince(), listsAll: s.prefetchesFromSurvey()}
 	err = s.walk(ctx, found.since, func(it fstree.Item) error {
 		size.add(it)
+		if err := flagged.add(it); err != nil {
+			return err
+		}
 		if inode, ok := fstree.InodeItemOf(it); ok {
 			found.flags |= inode.Flags
 		}
@@ -113,6 +124,7 @@ func (s *sendPlan) readSurvey(ctx context.Context) (*survey, error) {
 		return nil, err
 	}
 	found.bytes = size.bytes
+	found.flagChanges = flagged.changes
 	found.lost = append(found.lost, short.lost...)
 	found.lost = append(found.lost, grown.lost...)
 	return found, nil

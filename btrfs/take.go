@@ -19,8 +19,11 @@ import (
 type SnapshotJob struct {
 	Share Share
 	Task  string
+	// Suspects are files that were unreadable. The snapshot leaves out those that still are.
+	Suspects []Gap
 
 	Snapshot Snapshot
+	Gaps     []Gap // that it has left out
 	Err      error
 }
 
@@ -44,7 +47,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 		all.Go(func() {
 			defer sys.WrapError("snapshot share", job.Share.Name, &job.Err)
 			if job.Err == nil {
-				job.Snapshot, job.Err = p.takeSnapshot(sites[i], job.Share, at, crowded)
+				job.Snapshot, job.Err = p.takeSnapshot(ctx, sites[i], job, at, crowded)
 			}
 			if job.Err == nil {
 				job.Snapshot.Tasks = []string{job.Task}
@@ -77,6 +80,9 @@ func (s *snapshotSite) open(p *Pool, job *SnapshotJob, at time.Time) (err error)
 	if s.dir, err = p.Dir(snapshotsName, job.Share.UUID.String()); err != nil {
 		return err
 	}
+	if err := discardDraft(s.dir, job.Share.UUID); err != nil {
+		return err
+	}
 	s.crowded, err = hasNameInSecond(at, s.dir, s.holds)
 	return err
 }
@@ -89,7 +95,8 @@ func (s *snapshotSite) close() {
 
 // takeSnapshot creates a snapshot under the first unused candidate name. It creates the hold first
 // for crash safety; see sendPath.
-func (p *Pool) takeSnapshot(site snapshotSite, share Share, at time.Time, crowded bool) (Snapshot, error) {
+func (p *Pool) takeSnapshot(ctx context.Context, site snapshotSite, job *SnapshotJob, at time.Time, crowded bool) (Snapshot, error) {
+	share := job.Share
 	// The whole-second name may belong to a snapshot that only a target still has. A snapshot of
 	// a replica keeps the name of the original.
 	for name, when := range SnapshotNames(at) {
@@ -98,7 +105,7 @@ func (p *Pool) takeSnapshot(site snapshotSite, share Share, at time.Time, crowde
 		}
 		err := addHold(site.holds, name, share.UUID, name)
 		if err == nil {
-			if err = p.createSourceSnapshot(site, share.UUID, name); err != nil {
+			if err = p.createSourceSnapshot(ctx, site, job, name); err != nil {
 				err = errors.Join(err, unix.Unlinkat(int(site.holds.Fd()), name, 0))
 			}
 		}
@@ -118,11 +125,18 @@ func (p *Pool) takeSnapshot(site snapshotSite, share Share, at time.Time, crowde
 }
 
 // createSourceSnapshot returns EEXIST if the name is in use.
-func (p *Pool) createSourceSnapshot(site snapshotSite, share UUID, name string) error {
-	if p.rockstorNames {
-		return createLinkedSnapshot(site.dir, name, privateSnapshotName(share.String(), name), site.share)
+func (p *Pool) createSourceSnapshot(ctx context.Context, site snapshotSite, job *SnapshotJob, name string) error {
+	create := func(entry string) (err error) {
+		if len(job.Suspects) == 0 {
+			return CreateSnapshot(site.dir, entry, site.share, true)
+		}
+		job.Gaps, err = createWithGaps(ctx, site, job.Share.UUID, entry, job.Suspects)
+		return err
 	}
-	return CreateSnapshot(site.dir, name, site.share, true)
+	if p.rockstorNames {
+		return createLinkedSnapshot(site.dir, name, privateSnapshotName(job.Share.UUID.String(), name), create)
+	}
+	return create(name)
 }
 
 // hasNameInSecond reports whether any of dirs has an entry named after the same second as t.

@@ -47,4 +47,9 @@ type Findings struct {
 	// InodeFlags combines the btrfs.InodeFlags of the share's files up to the transaction FlagsChecked.
 	InodeFlags   uint64 `cbor:"59,keyasint,omitzero"`
 	FlagsChecked uint64 `cbor:"60,keyasint,omitzero"`
+	// FlagsSaved means that the copy has the flags of all files. One from before 2.0.0 does not.
+	FlagsSaved bool `cbor:"314,keyasint,omitzero"`
+
+	// Gaps lists the files of the share that were unreadable in the last run. Only administrators may see their paths.
+	Gaps btrfs.GapList `cbor:"315,keyasint,omitzero"`
 }

@@ -104,7 +104,7 @@ func sumAttributes(dir *os.File, name string) (uint64, error) {
 	}
 	var sum uint64
 	for name := range bytes.SplitSeq(bytes.TrimSuffix(names, []byte{0}), []byte{0}) {
-		if string(name) == selinuxLabel {
+		if string(name) == selinuxLabel || property.IsAboutFlags(string(name)) {
 			continue
 		}
 		value, err := readAttribute(func(b []byte) (int, error) { return unix.Lgetxattr(at, string(name), b) })

@@ -29,6 +29,9 @@ type Destination struct {
 	Subvolume bool
 
 	node node
+
+	stagedBy *Writer // if it is inside a staged tree
+	stagedAt string  // its path there
 }
 
 // OpenDir opens the directory path below base. Only base may contain symbolic links.

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
 )
 
 // Limits of Linux, in bytes.
@@ -92,6 +94,9 @@ type Entry struct {
 
 	// Holes lists large holes, for a sink that must know them in advance. Only [Tree.Send] sets it.
 	Holes []Extent `cbor:"8,keyasint,omitempty"`
+
+	// Flags are those of chattr(1). Only a Send is sure to set them.
+	Flags btrfs.InodeFlags `cbor:"11,keyasint,omitzero"`
 }
 
 func (e Entry) hasData() bool { return e.IsRegular() && e.HardLink == "" }

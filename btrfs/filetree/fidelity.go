@@ -45,6 +45,7 @@ var ErrCannotStore = errors.New("the file system cannot store this type of file 
 type Losses struct {
 	Owners, Modes, Times int64
 	Xattrs               int64 // counts attributes, including ACLs
+	Flags                int64 // counts the files that lack some flags of chattr(1)
 	HardLinks            int64 // stored as separate files
 	Omitted              Paths // symbolic links and special files
 	Renamed              Paths // as they are stored; see SubstituteName
@@ -73,6 +74,7 @@ func (l *Losses) Add(other Losses) {
 	l.Modes += other.Modes
 	l.Times += other.Times
 	l.Xattrs += other.Xattrs
+	l.Flags += other.Flags
 	l.HardLinks += other.HardLinks
 	l.Omitted.Add(other.Omitted)
 	l.Renamed.Add(other.Renamed)

@@ -231,8 +231,7 @@ func (w *Writer) createKept(n node, e Entry) error {
 	w.have = have
 	w.Bytes += have
 	w.ResumedBytes += have
-	w.open = append(w.open, openEntry{Entry: e, file: file, node: n, kept: at, isReused: have > 0})
-	return nil
+	return w.begin(openEntry{Entry: e, file: file, node: n, kept: at, isReused: have > 0})
 }
 
 // stageKept gives a complete kept file its name in the staged tree.

@@ -81,6 +81,7 @@ func (n node) describe(path string) (Entry, error) {
 	if err != nil {
 		return Entry{}, &fs.PathError{Op: "read attributes of", Path: path, Err: err}
 	}
+	e.takeSavedFlags()
 	e.XattrSum = SumXattrs(e.Xattrs)
 	return e, nil
 }

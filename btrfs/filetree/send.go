@@ -71,7 +71,7 @@ func (t *Tree) Send(ctx context.Context, name string, from Position, sink Sink) 
 	}
 	defer release(n.dir)
 	return readahead.Run(ctx, readahead.ByPath(), func(ctx context.Context, queue *readahead.Queue[*os.File]) error {
-		s := sender{tree: t, queue: queue, sink: sink, from: from, firstNames: map[uint64]string{}}
+		s := sender{tree: t, queue: queue, sink: sink, from: from, firstNames: map[uint64]string{}, readsFlags: t.hasOwnFlags()}
 		if err := s.plan(ctx, Item{Path: name, node: n}); err != nil {
 			return err
 		}
@@ -92,6 +92,7 @@ type sender struct {
 	queue      *readahead.Queue[*os.File]
 	from       Position
 	firstNames map[uint64]string // of the inodes that have several names
+	readsFlags bool
 
 	// Only the jobs in queue use these.
 	sink   Sink
@@ -103,6 +104,13 @@ func (s *sender) plan(ctx context.Context, item Item) error {
 	e, err := item.node.describe(item.Path)
 	if err != nil {
 		return err
+	}
+	if s.readsFlags && (e.IsRegular() || e.IsDir()) {
+		flags, err := item.node.flags()
+		if err != nil {
+			return err
+		}
+		e.Flags |= flags
 	}
 	e.HardLink = s.firstNames[e.Stamp.Inode]
 	if e.Linked && e.HardLink == "" {

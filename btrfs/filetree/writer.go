@@ -22,7 +22,7 @@ type Totals struct {
 }
 
 // Writer is a Sink that restores a tree, whose root is the first entry. The destination does not
-// change before Commit. Untrusted input must pass through a [Validator].
+// change before Commit. Untrusted input must pass through a [Validator]. A [Flagger] finishes the inode flags.
 type Writer struct {
 	Totals
 	Lost Losses
@@ -44,6 +44,8 @@ type Writer struct {
 	scope  string
 	have   int64 // bytes of the last entry
 	reused []ReusedFile
+
+	late []lateFlags // see Flagger
 }
 
 // openEntry is a directory or regular file that is being filled.
@@ -93,7 +95,7 @@ func (w *Writer) createRoot(e Entry) error {
 		// A file without a name leaves nothing behind, even after a power failure.
 		file, err := openBeneath(w.dest.node.dir, ".", unix.O_TMPFILE|unix.O_WRONLY)
 		if err == nil {
-			w.open = append(w.open, openEntry{Entry: e, file: file})
+			return w.begin(openEntry{Entry: e, file: file})
 		}
 		if !errors.Is(err, unix.EOPNOTSUPP) {
 			return err
@@ -140,7 +142,13 @@ func (w *Writer) OpenStaged(name string) (*Destination, error) {
 		return nil, err
 	}
 	defer release(root)
-	return OpenDestination(root, w.stagedPath(name))
+	dest, err := OpenDestination(root, w.stagedPath(name))
+	if err != nil {
+		return nil, err
+	}
+	dest.stagedBy = w
+	dest.stagedAt = w.stagedPath(name)
+	return dest, nil
 }
 
 func (w *Writer) create(n node, e Entry) error {
@@ -166,8 +174,7 @@ func (w *Writer) createFile(n node, e Entry) error {
 	if err != nil {
 		return fmt.Errorf("create %s: %w", e.Path, err)
 	}
-	w.open = append(w.open, openEntry{Entry: e, file: file, node: n})
-	return nil
+	return w.begin(openEntry{Entry: e, file: file, node: n})
 }
 
 func (w *Writer) createDir(n node, e Entry) error {
@@ -273,6 +280,9 @@ func (w *Writer) finishLast() (err error) {
 		last.node, err = w.stageUnnamed(last.file)
 	}
 	if err != nil {
+		return err
+	}
+	if err := w.deferFlags(last); err != nil {
 		return err
 	}
 	if err := w.apply(last.node, last.Entry); err != nil || len(w.open) > 0 {

@@ -226,7 +226,7 @@ func (t revertTrees) makeDirLike(in *os.File, name string, like fstree.FullInode
 	if err != nil {
 		return err
 	}
-	if err := setDataFlags(dir, like.Flags); err != nil {
+	if err := fstree.SetDataFlags(dir, like.Flags); err != nil {
 		return err
 	}
 	return t.restoreAttributes(made.Handle(), like)

@@ -32,6 +32,9 @@ type RevertRequest struct {
 	// Ignored is the filter with which To was copied. Live files that it leaves out stay as they are. All metadata is then
 	// read, and a file that differs and has hard links gets a new inode.
 	Ignored ignore.Filter
+	// Gaps has the paths in the share, escaped as by shell.EscapePath, of the files that To lacks because they were unreadable. Live
+	// files there stay as they are. All metadata is then read.
+	Gaps []string
 
 	// Folder, unless it is empty, limits the revert to the directory at this path in the share. Missing directories above
 	// it are created. A file that differs and has a hard link outside gets a new inode. All metadata of the folder is read.
@@ -110,7 +113,7 @@ func (p *Pool) PlanRevert(ctx context.Context, r RevertRequest) (_ Reversion, er
 // other data at such a path, Revert changes nothing and returns a [*NestedConflictError], or EBUSY for a
 // mount point.
 //
-// A received snapshot does not know the flags of chattr(1), so files keep the ones they have. New files inherit
+// If a received snapshot has saved no flags of chattr(1), files keep the ones they have, and new files inherit
 // +C from their directory. Data is copied where +C rules out a reflink. Files with equal content keep their holes.
 //
 // If the subvolumes have a common ancestor, Revert reads only the tree leaves written since, and the
@@ -192,6 +195,8 @@ type revertTrees struct {
 	liveInfo, toInfo btrfs.Subvolume
 	blockSize        uint64
 	toDir            uint64 // the directory of to that live is made equal to; zero for its top
+
+	toFlags map[uint64]btrfs.InodeFlags // that to has saved, by inode; nil if it has never had any
 }
 
 func (p *Pool) openRevertTrees(r RevertRequest) (revertTrees, error) {
@@ -214,6 +219,11 @@ func (p *Pool) openRevertTrees(r RevertRequest) (revertTrees, error) {
 	trees := revertTrees{
 		share: fstree.Tree{Root: live, ID: liveInfo.ID}, live: fstree.Tree{Root: live, ID: liveInfo.ID}, to: fstree.Tree{Root: to, ID: toInfo.ID},
 		liveInfo: liveInfo, toInfo: toInfo, blockSize: blockSize,
+	}
+	trees.toFlags, err = trees.to.SavedFlags()
+	if err != nil {
+		trees.close()
+		return revertTrees{}, err
 	}
 	if r.From == "" {
 		return trees, nil

@@ -379,7 +379,7 @@ func (p *revertPlan) applyRepair(number uint64) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(setDataFlags(dir, flags), dir.Close()); err != nil {
+		if err := errors.Join(fstree.SetDataFlags(dir, flags), dir.Close()); err != nil {
 			return err
 		}
 	}

@@ -4,39 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/internal/property"
-	"btrmesh/btrfs/internal/sys"
 )
-
-// setDataFlags sets the DataFlags of a directory or an empty file, and switches checksums off or on with
-// FlagNoCOW. The kernel drops the compression property.
-func setDataFlags(file *os.File, flags fstree.Flags) error {
-	const compress, noCompress, dirSync, noCOW = 0x4, 0x400, 0x10000, 0x800000 // FS_*_FL
-	var bits uint32
-	if err := sys.Ioctl(file, unix.FS_IOC_GETFLAGS, unsafe.Pointer(&bits)); err != nil {
-		return fmt.Errorf("read flags: %w", err)
-	}
-	bits &^= compress | noCompress | dirSync | noCOW
-	if flags&fstree.FlagDirSync != 0 {
-		bits |= dirSync
-	}
-	steps := []uint32{bits}
-	if flags&fstree.FlagNoCOW != 0 { // refused until the compression flags are gone
-		steps = append(steps, bits|noCOW)
-	}
-	for _, step := range steps {
-		if err := sys.Ioctl(file, unix.FS_IOC_SETFLAGS, unsafe.Pointer(&step)); err != nil {
-			return fmt.Errorf("set flags: %w", err)
-		}
-	}
-	return nil
-}
 
 // errCannotUnlock means that the process may not change LockFlags.
 var errCannotUnlock = fmt.Errorf("an immutable or append-only file requires CAP_LINUX_IMMUTABLE: %w", unix.EPERM)
@@ -62,7 +35,9 @@ func xattrs(t fstree.Tree, number uint64) (xattrSet, error) {
 	list, err := fstree.CollectNamed(t.Items(number, fstree.TypeXattr))
 	set := make(xattrSet, len(list))
 	for _, attribute := range list {
-		set[property.Canonical(attribute.Name)] = attribute
+		if !property.IsAboutFlags(attribute.Name) {
+			set[property.Canonical(attribute.Name)] = attribute
+		}
 	}
 	return set, err
 }
@@ -86,11 +61,13 @@ func (t revertTrees) xattrsOfBoth(live, to uint64) (have, want xattrSet, err err
 // wantedFlags returns the flags that a live inode should have.
 func (t revertTrees) wantedFlags(live, to fstree.FullInode) fstree.Flags {
 	canChange := to.IsDir() || to.IsRegular()
-	isKnown := !t.isToReceived() // a send stream has no flags
-	if !canChange || !isKnown {
+	switch {
+	case !canChange, t.isToReceived() && t.toFlags == nil: // a copy without any may be from before 2.0.0
 		return live.Flags & fstree.RestoredFlags
+	case t.isToReceived():
+		return t.toFlags[to.Number]
 	}
-	return to.Flags & fstree.RestoredFlags
+	return to.OwnFlags() | t.toFlags[to.Number]
 }
 
 // sameAttributes compares everything but content, names and times.

@@ -104,7 +104,7 @@ func (t revertTrees) restoreData(ctx context.Context, file *os.File, live, to fs
 		return err
 	}
 	if otherMode { // the kernel changes this only for an empty file
-		if err := setDataFlags(file, flags); err != nil {
+		if err := fstree.SetDataFlags(file, flags); err != nil {
 			return err
 		}
 	}

@@ -110,8 +110,8 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 	if err := planner.passOver(r.Moved); err != nil {
 		return nil, err
 	}
-	// Only a walk by name can leave out the private directory, ignored files, a moved folder, or all but a folder.
-	isWhole := pinned.private == "" && r.Ignored.IsZero() && len(planner.pins.moved) == 0 && r.Folder == ""
+	// Only a walk by name can leave out the private directory, ignored or unreadable files, a moved folder, or all but a folder.
+	isWhole := pinned.private == "" && r.Ignored.IsZero() && len(r.Gaps) == 0 && len(planner.pins.moved) == 0 && r.Folder == ""
 	planner.related = isWhole && liveRoot.IsSame(toRoot.FileInode)
 	if planner.related {
 		planner.candidates, err = p.candidates(ctx, t)
@@ -120,6 +120,9 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 		}
 	}
 	if err := planner.pinAll(pinned); err != nil {
+		return nil, err
+	}
+	if err := planner.pinGaps(r.Gaps); err != nil {
 		return nil, err
 	}
 	if !r.Ignored.IsZero() {

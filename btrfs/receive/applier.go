@@ -41,6 +41,8 @@ type applier struct {
 	held sendstream.Command // create command awaiting its rename; Type is 0 if there is none
 
 	stubs uint64 // see Applied
+
+	hasNotedFlags bool // see btrfs.NoteSavedFlags
 }
 
 // newApplier returns an applier that writes the stream identified by id to the subvolume root.
@@ -91,7 +93,7 @@ func (a *applier) dispatch(c *sendstream.Command) error {
 	case sendstream.CmdUtimes:
 		return a.utimes(c)
 	case sendstream.CmdFileattr:
-		return nil // no kernel sends chattr flags for new files, so replicas never have them
+		return nil // a replica saves the flags of chattr in btrfs.SavedFlagsXattr instead
 	case sendstream.CmdWrite:
 		return a.write(c)
 	case sendstream.CmdEncodedWrite:

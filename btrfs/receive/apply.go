@@ -150,7 +150,7 @@ func matchReplica(ctx context.Context, root, source *os.File) error {
 	if err != nil || !info.ReceivedUUID.IsZero() {
 		return err
 	}
-	if err := btrfs.ClearLockFlags(ctx, root); err != nil {
+	if err := btrfs.SaveFlags(ctx, root); err != nil {
 		return err
 	}
 	return replaceStubs(ctx, root, source)

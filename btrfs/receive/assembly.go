@@ -32,7 +32,7 @@ type Assembly interface {
 	Open(at string) (*os.File, error)
 	// Remove deletes a file if it exists.
 	Remove(name string) error
-	// Publish durably makes the tree the share name. Its errors are those of [Target.Restore].
+	// Publish restores the inode flags, and durably makes the tree the share name. Its errors are those of [Target.Restore].
 	Publish(ctx context.Context, name string) error
 	// Close discards the tree unless it was published.
 	Close() error
@@ -45,7 +45,8 @@ type assembly struct {
 	incoming *os.File
 	name     string // in incoming
 	dir      *os.File
-	root     string // name of the share in dir
+	root     string   // name of the share in dir
+	added    []string // the paths of the snapshots in the tree
 }
 
 // Assemble starts an Assembly. The caller must call Close.
@@ -81,13 +82,15 @@ func (a *assembly) inParent(at string, change func(dir *os.File, name string) er
 	if err := unix.Fstat(int(dir.Fd()), &before); err != nil {
 		return fmt.Errorf("inspect the parent of %s: %w", at, err)
 	}
-	if err := change(dir, path.Base(full)); err != nil {
-		return fmt.Errorf("%s: %w", at, err)
-	}
-	if err := unix.UtimesNanoAt(int(dir.Fd()), ".", []unix.Timespec{before.Atim, before.Mtim}, 0); err != nil {
-		return fmt.Errorf("set the times of the parent of %s: %w", at, err)
-	}
-	return nil
+	return btrfs.WhileUnlocked(dir, func() error {
+		if err := change(dir, path.Base(full)); err != nil {
+			return fmt.Errorf("%s: %w", at, err)
+		}
+		if err := unix.UtimesNanoAt(int(dir.Fd()), ".", []unix.Timespec{before.Atim, before.Mtim}, 0); err != nil {
+			return fmt.Errorf("set the times of the parent of %s: %w", at, err)
+		}
+		return nil
+	})
 }
 
 func (a *assembly) Add(ctx context.Context, snap Received, at string) (btrfs.UUID, error) {
@@ -95,6 +98,7 @@ func (a *assembly) Add(ctx context.Context, snap Received, at string) (btrfs.UUI
 	if err != nil {
 		return btrfs.UUID{}, fmt.Errorf("restore %s: %w", snap.Dir, err)
 	}
+	a.added = append(a.added, at)
 	if snap.Source == "" { // a received snapshot has ordinary directories already
 		if err := a.replaceStubs(ctx, at); err != nil {
 			return btrfs.UUID{}, fmt.Errorf("replace the stubs of %s: %w", snap.Dir, err)
@@ -204,6 +208,11 @@ func (a *assembly) Publish(ctx context.Context, name string) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	for _, at := range a.added {
+		if err := a.restoreFlags(ctx, at); err != nil {
+			return fmt.Errorf("create share %s: %w", path.Join(name, at), err)
+		}
+	}
 	if err := a.publish(name); err != nil {
 		return fmt.Errorf("create share %s: %w", name, err)
 	}
@@ -211,7 +220,21 @@ func (a *assembly) Publish(ctx context.Context, name string) error {
 	return nil
 }
 
+func (a *assembly) restoreFlags(ctx context.Context, at string) error {
+	subvolume, err := a.Open(at)
+	if err != nil {
+		return err
+	}
+	defer release(subvolume)
+	return btrfs.RestoreFlags(ctx, subvolume, a.dir)
+}
+
 func (a *assembly) publish(name string) error {
+	root, err := a.Open(".")
+	if err != nil {
+		return err
+	}
+	defer release(root)
 	dir, entry, err := a.target.pool.Place(name)
 	if err != nil {
 		return err
@@ -223,12 +246,15 @@ func (a *assembly) publish(name string) error {
 	if err := removeEmptyDir(dir, entry); err != nil {
 		return err
 	}
-	err = unix.Renameat2(int(a.dir.Fd()), a.root, int(dir.Fd()), entry, unix.RENAME_NOREPLACE)
-	if errors.Is(err, unix.EXDEV) {
-		err = a.renameAcrossMounts(dir, entry)
-	}
-	if err != nil {
+	err = btrfs.WhileUnlocked(root, func() error {
+		err := unix.Renameat2(int(a.dir.Fd()), a.root, int(dir.Fd()), entry, unix.RENAME_NOREPLACE)
+		if errors.Is(err, unix.EXDEV) {
+			err = a.renameAcrossMounts(dir, entry)
+		}
 		return os.NewSyscallError("rename", err)
+	})
+	if err != nil {
+		return err
 	}
 	return btrfs.SyncFS(a.dir)
 }
@@ -285,7 +311,7 @@ func (t *Target) discardNested(subvolume *os.File) error {
 		if err != nil {
 			return err
 		}
-		err = t.discard(dir, path.Base(at))
+		err = btrfs.WhileUnlocked(dir, func() error { return t.discard(dir, path.Base(at)) })
 		release(dir)
 		if err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/internal/property"
 	"btrmesh/btrfs/sendstream"
 )
@@ -19,6 +20,12 @@ func (a *applier) setXattr(c *sendstream.Command) error {
 	a.dirs.invalidateTraits(path)
 	if property.Canonical(name) == xattrCompression {
 		return entry.setCompression(c.Data)
+	}
+	if name == property.SavedFlags && !a.hasNotedFlags {
+		if err := btrfs.NoteSavedFlags(a.root); err != nil {
+			return err
+		}
+		a.hasNotedFlags = true
 	}
 	return entry.setXattr(name, c.Data)
 }
@@ -51,6 +58,7 @@ func (a *applier) removeXattr(c *sendstream.Command) error {
 	if property.Canonical(string(c.Name)) == xattrCompression {
 		return entry.removeXattrs(xattrCompression, property.SavedCompression)
 	}
+	a.hasNotedFlags = a.hasNotedFlags && string(c.Name) != property.HasSavedFlags
 	return entry.removeXattrs(string(c.Name))
 }
 

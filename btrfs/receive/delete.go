@@ -189,6 +189,9 @@ func (t *Target) discard(dir *os.File, name string) error {
 
 // deleteSubvolume deletes an open subvolume with those that are nested in it.
 func (t *Target) deleteSubvolume(subvolume *os.File, id uint64) error {
+	if _, err := btrfs.Unlock(subvolume); err != nil { // as in an assembly that was about to be published
+		return err
+	}
 	err := t.pool.DeleteByID(id)
 	if !errors.Is(err, unix.ENOTEMPTY) {
 		return err

@@ -20,6 +20,7 @@ func describeLosses(lost filetree.Losses) string {
 	add(lost.Modes, "the mode of ", "file", "")
 	add(lost.Times, "the time of ", "file", "")
 	add(lost.Xattrs, "", "extended attribute", "")
+	add(lost.Flags, "the chattr flags of ", "file", "")
 	add(lost.HardLinks, "", "hard link", " (copied instead)")
 	add(lost.Renamed.Count, "", "name", " (stored as "+examples(lost.Renamed)+")")
 	add(lost.Omitted.Count, "", "special file", " (symbolic links, devices, FIFOs and sockets are left out: "+examples(lost.Omitted)+")")

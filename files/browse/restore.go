@@ -191,6 +191,7 @@ type restoring struct {
 	kept        *filetree.Kept // of the destination
 	interrupted bool           // the restore failed, and repeating it may succeed
 	lost        filetree.Losses
+	flagger     filetree.Flagger
 	left        map[string]bool // see noteLeft; relative to the destination
 
 	stubs    map[string]bool // placeholders that no part has filled
@@ -208,7 +209,14 @@ func (r *restoring) warn(warning phrase.Text) {
 	}
 }
 
-func (r *restoring) run(ctx context.Context) error {
+func (r *restoring) run(ctx context.Context) (err error) {
+	defer func() {
+		lost, failure := r.flagger.Finish()
+		r.lost.Add(lost)
+		if err == nil {
+			err = failure
+		}
+	}()
 	if r.canRecreate() {
 		return r.recreate(ctx)
 	}
@@ -243,10 +251,10 @@ func (r *restoring) write(ctx context.Context) (err error) {
 		if err := r.restoreParts(ctx, w.OpenStaged); err != nil {
 			return err
 		}
-		return commit(w, r.kept)
+		return r.commit(w, r.kept)
 	}
 	// The live tree may have nested subvolumes, so each part is merged by itself.
-	if err := commit(w, r.kept); err != nil {
+	if err := r.commit(w, r.kept); err != nil {
 		return err
 	}
 	r.noteLeft(".", w.Left)
@@ -258,11 +266,14 @@ func (r *restoring) write(ctx context.Context) (err error) {
 }
 
 // commit moves a tree to the destination whose kept files are given.
-func commit(w *filetree.Writer, kept *filetree.Kept) error {
+func (r *restoring) commit(w *filetree.Writer, kept *filetree.Kept) error {
 	if err := kept.Remove(); err != nil {
 		return err
 	}
-	return w.Commit()
+	if err := w.Commit(); err != nil {
+		return err
+	}
+	return r.flagger.Add(w)
 }
 
 // stage writes one subvolume's files without committing them, and returns the holders that supplied them.
@@ -299,6 +310,7 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 	}
 	r.lost.Add(w.Lost)
 	r.skipped.Add(result.Skipped)
+	r.skipped.Add(Skipped{Files: content.unreadable()})
 	for _, stub := range slices.Sorted(maps.Keys(result.stubs)) {
 		at := path.Join(content.at, stub)
 		r.stubs[at] = true
@@ -315,7 +327,6 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 			r.warn(phrase.Sprintf("verification found damage in the copy on %s and did not name all of it", source.holder.String()))
 		}
 	}
-	r.warn(phrase.Of(content.history.share.LostFlags))
 	if err := r.report(w.Totals); err != nil {
 		return nil, err
 	}

@@ -205,9 +205,12 @@ func (r *restoring) restoreInside(ctx context.Context, e piece, isSubvolume bool
 		return err
 	}
 	if !r.dest.Exists {
-		return w.Commit()
+		if err := w.Commit(); err != nil {
+			return err
+		}
+		return r.flagger.Add(w)
 	}
-	if err := commit(w, kept); err != nil {
+	if err := r.commit(w, kept); err != nil {
 		return err
 	}
 	r.noteLeft(e.name(), w.Left)

@@ -70,7 +70,12 @@ func (d Directory) Salvage(ctx context.Context, into *os.File) (_ Skipped, err e
 			return Skipped{}, err
 		}
 	}
-	return result.Skipped, nil
+	var flagger filetree.Flagger
+	if err := flagger.Add(w); err != nil {
+		return Skipped{}, err
+	}
+	_, err = flagger.Finish() // a pool stores all flags
+	return result.Skipped, err
 }
 
 func makeDirBelow(base *os.File, name string) error {

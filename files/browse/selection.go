@@ -68,6 +68,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if !t.root.Entry.IsDir() {
 		return t, nil
 	}
+	t.warnOfUnreadable(t.selection)
 	if !t.root.filter().IsZero() { // a place that was not searched may have it whole
 		h.needAll()
 	}
@@ -92,6 +93,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 			return tree{}, err
 		}
 		t.contents[p] = content
+		t.warnOfUnreadable(content)
 	}
 	t.warnings = append(t.warnings, phrase.Each(t.filterWarnings())...)
 	return t, nil

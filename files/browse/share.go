@@ -32,8 +32,6 @@ type Share struct {
 	Family, Path string
 	// Subvolumes lists the subvolumes that its snapshots are known to be taken of.
 	Subvolumes []btrfs.UUID
-	// LostFlags is a warning about inode flags that a restore does not preserve, or "".
-	LostFlags string
 	// BeforeMassChange names the snapshot that precedes an unacknowledged mass change, or is "".
 	BeforeMassChange string
 	// Rollback is the last one of the live share, which is the first of Subvolumes. No snapshot may record it yet.

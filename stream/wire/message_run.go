@@ -91,6 +91,7 @@ type Have struct {
 
 	Clones bool `cbor:"10,keyasint,omitempty"`  // the target understands Begin.CloneSource
 	Thins  bool `cbor:"150,keyasint,omitempty"` // the target understands Begin.Thin
+	Flags  bool `cbor:"153,keyasint,omitempty"` // the target understands btrfs.SavedFlagsXattr
 
 	Keep string `cbor:"70,keyasint,omitempty"` // the retention that the replica has had so far; empty if unknown
 

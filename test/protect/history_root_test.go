@@ -84,22 +84,3 @@ func TestSeeding_FirstRunAfterTheDiskIsIncremental(t *testing.T) {
 		t.Errorf("runs: %+v", runs)
 	}
 }
-
-//test:full
-func TestFailover_ReportsLostInodeFlags(t *testing.T) {
-	a, b, share := lab.TwoPaired(t)
-	a.Must("task", "add", "photos", "--to", "nas-b", "--every", "1h")
-	a.RunAll()
-	lab.MustRun(t, "touch", share+"/disk.img")
-	lab.MustRun(t, "chattr", "+C", share+"/disk.img")
-	a.RunAll()
-	b.Eventually(time.Minute, "the flag is reported", func() bool {
-		return strings.Contains(b.Must("failover", "photos@nas-a", "--dry-run"), "+C")
-	})
-	a.Kill(syscall.SIGKILL)
-	for _, command := range [][]string{{"restore", "--as", "copy"}, {"failover", "--yes"}} {
-		if out := b.Must(append(command, "photos@nas-a")...); !strings.Contains(out, "+C") {
-			t.Error(out)
-		}
-	}
-}

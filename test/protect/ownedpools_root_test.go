@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"testing"
 
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
@@ -100,8 +99,8 @@ func TestRun_NamesUnreadableFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	btrfstest.Corrupt(t, a.Pool, marker)
-	a.Refuses(problem.ExitTransfer, `the file "song" in music cannot be read`, "task", "run", task, "--wait")
-	if shown := a.Must("task", "show", task); !strings.Contains(shown, "file versions music/song") {
+	a.Must("task", "run", task, "--wait")
+	if shown, _, _ := a.Run("status"); !strings.Contains(shown, "restore tank:music/song --overwrite") {
 		t.Errorf("an administrator reads:\n%s", shown)
 	}
 	bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
@@ -110,14 +109,19 @@ func TestRun_NamesUnreadableFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	status, _, _ := b.Run("status", "--json")
 	for reader, text := range map[string]string{
 		"the bundle": string(archived),
 		"the target": b.Must("history", "--json"),
 		"a member":   b.Must("history", "--all", "--json"),
+		"its status": status,
 	} {
-		if strings.Contains(text, "song") || !strings.Contains(text, "input/output error") {
-			t.Errorf("%s has the name of the file, or lacks the failure:\n%s", reader, text)
+		if strings.Contains(text, "song") {
+			t.Errorf("%s has the name of the file:\n%s", reader, text)
 		}
+	}
+	if !bytes.Contains(archived, []byte("share.unreadable_files")) {
+		t.Errorf("the bundle lacks the warning:\n%s", archived)
 	}
 }
 

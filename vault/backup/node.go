@@ -13,7 +13,7 @@ func nodeOf(inode inodes.Inode, name string) tree.Node {
 		Name: name, Mode: inode.Mode, UID: inode.UID, GID: inode.GID,
 		Modified: filetree.Time(inode.Modified), Changed: filetree.Time(inode.Changed),
 		Inode: inode.Number, Generation: inode.Generation, Links: inode.Links,
-		Device: inode.Device, Size: inode.Size, Target: inode.Target,
+		Device: inode.Device, Size: inode.Size, Target: inode.Target, Flags: inode.Flags,
 	}
 	for _, x := range inode.Xattrs {
 		node.Xattrs = append(node.Xattrs, filetree.Xattr{Name: x.Name, Value: []byte(x.Value)})

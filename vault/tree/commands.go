@@ -122,6 +122,11 @@ func (w *commandWriter) update(path string, old, now *Node) error {
 			return err
 		}
 	}
+	if old.Flags != 0 && now.Flags == 0 {
+		if err := w.emit(path, sendstream.Command{Type: sendstream.CmdRemoveXattr, Name: []byte(btrfs.SavedFlagsXattr)}); err != nil {
+			return err
+		}
+	}
 	return w.setAttributes(path, now, now.Xattrs)
 }
 
@@ -132,6 +137,11 @@ func (w *commandWriter) setAttributes(path string, n *Node, xattrs []filetree.Xa
 	}
 	for _, x := range xattrs {
 		if err := w.setXattr(path, x); err != nil {
+			return err
+		}
+	}
+	if n.Flags != 0 {
+		if err := w.setXattr(path, filetree.Xattr{Name: btrfs.SavedFlagsXattr, Value: []byte(n.Flags.Letters())}); err != nil {
 			return err
 		}
 	}

@@ -218,6 +218,8 @@ func (f *nodeFields) scanExtension(s *scanner, key []byte) {
 		for range s.elements() {
 			f.xattrNames = append(f.xattrNames, string(s.base64()))
 		}
+	case "flags":
+		f.Flags = btrfs.InodeFlags(s.uint64()) & btrfs.RestoredFlags
 	case "stub":
 		f.IsStub = s.bool()
 	default:

@@ -168,6 +168,7 @@ func appendExtensionFields(b []byte, n *Node) []byte {
 	if slices.ContainsFunc(n.Xattrs, func(x filetree.Xattr) bool { return !utf8.ValidString(x.Name) }) {
 		b = appendList(append(b, `,"xattr_names":`...), n.Xattrs, appendXattrName)
 	}
+	b = appendNonzero(b, `,"flags":`, uint64(n.Flags))
 	if n.IsStub {
 		b = append(b, `,"stub":true`...)
 	}

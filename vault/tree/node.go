@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/vault/format"
 )
@@ -42,6 +43,7 @@ type Node struct {
 	Size   int64            // of a regular file
 	Target string           // of a symbolic link
 	Xattrs []filetree.Xattr // sorted by name
+	Flags  btrfs.InodeFlags // of chattr(1)
 
 	Content []format.ID       // of a regular file, including the blobs of zeros that cover its holes
 	Sizes   []uint32          // the length of each blob of Content, or empty
@@ -55,7 +57,7 @@ type Node struct {
 func NodeOf(e filetree.Entry) Node {
 	return Node{
 		Name: path.Base(e.Path), Mode: e.Mode, UID: e.UID, GID: e.GID, Modified: e.Modified, Changed: e.Stamp.Changed,
-		Inode: e.Stamp.Inode, Device: uint64(e.Device), Size: e.Size, Target: e.Target, Xattrs: e.Xattrs,
+		Inode: e.Stamp.Inode, Device: uint64(e.Device), Size: e.Size, Target: e.Target, Xattrs: e.Xattrs, Flags: e.Flags,
 	}
 }
 
@@ -75,7 +77,7 @@ func (n *Node) isLinked() bool { return n.Links > 1 && !n.IsDir() }
 // several file systems, so their real inode numbers could be equal by chance.
 func (n *Node) Entry(path string) filetree.Entry {
 	return filetree.Entry{
-		Metadata: n.metadata(), Path: path, Accessed: n.Modified, Linked: n.isLinked(), Xattrs: n.Xattrs,
+		Metadata: n.metadata(), Path: path, Accessed: n.Modified, Linked: n.isLinked(), Xattrs: n.Xattrs, Flags: n.Flags,
 		Stamp: filetree.Stamp{Inode: n.fingerprint(), Changed: n.Changed},
 	}
 }

@@ -139,7 +139,7 @@ func (s *streamer) update(ctx context.Context, at place, old, now *Node) error {
 	}
 	sameXattr := func(a, b filetree.Xattr) bool { return a.Name == b.Name && bytes.Equal(a.Value, b.Value) }
 	isUntouched := old.Subtree == now.Subtree && old.metadata() == now.metadata() && slices.EqualFunc(old.Xattrs, now.Xattrs, sameXattr)
-	if isUntouched {
+	if isUntouched && old.Flags == now.Flags {
 		return nil
 	}
 	return s.queue.do(ctx, at, now, func() error { return s.out.update(at.path, old, now) })

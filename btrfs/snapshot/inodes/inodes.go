@@ -5,6 +5,8 @@ package inodes
 import (
 	"context"
 	"io"
+
+	"btrmesh/btrfs/internal/fstree"
 )
 
 // Reserved inode numbers.
@@ -73,6 +75,8 @@ type Inode struct {
 	Changed    Time
 	Xattrs     []Xattr // sorted by name
 	NoCOW      bool    // the file is marked for writes in place, as databases and disk images are
+
+	Flags fstree.Flags // that a restore sets
 
 	// Shortcuts for the Source that returned the inode. Either may be unset although it would apply.
 	Inline  []byte // the whole content of a small regular file

@@ -48,6 +48,8 @@ type Provenance struct {
 	Ignored ignore.Filter `json:"ignored,omitzero"`
 	// Remainder says whether Ignored has left any file.
 	Remainder ignore.Remainder `json:"remainder,omitempty"`
+	// Gaps lists the files that the snapshot lacks because the source could not read them.
+	Gaps []btrfs.Gap `json:"gaps,omitempty"`
 
 	// Conversions lists all that were ever made in the subvolume, whatever has become of their results.
 	Conversions []Conversion `json:"conversions,omitempty"`
@@ -161,6 +163,11 @@ func ParseProvenance(text string) (Provenance, error) {
 	for _, part := range p.Parts {
 		if !isInsideShare(part.Path) {
 			return Provenance{}, fmt.Errorf("parse provenance: part %.80q is not inside its share", part.Path)
+		}
+	}
+	for _, file := range btrfs.GapPaths(p.Gaps) {
+		if !isInsideShare(file) {
+			return Provenance{}, fmt.Errorf("parse provenance: file %.80q is not inside its share", file)
 		}
 	}
 	folders := slices.Clone(p.Converted)

@@ -132,7 +132,6 @@ func (c *shareIndex) shares() (list []browse.Share) {
 	described := map[string]bool{}
 	for i, name := range inv.ShareNames(c.replicas) {
 		r := c.replicas[i]
-		lost := c.Inventory.InodeFlags(r).Warning()
 		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
 		addresses := []string{byID + pool, r.Name + pool}
 		if !r.Pool.IsVault() {
@@ -141,8 +140,8 @@ func (c *shareIndex) shares() (list []browse.Share) {
 		list = append(list, browse.Share{
 			Name: r.Name + pool, Addresses: addresses,
 			Family: r.Source + pool, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
-			LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
-			Locations: c.replicaLocations([]replicaRef{refOf(r)}), IsRedundant: true,
+			BeforeMassChange: r.MassChange.Snapshot,
+			Locations:        c.replicaLocations([]replicaRef{refOf(r)}), IsRedundant: true,
 		})
 		if !described[byID] {
 			described[byID] = true
@@ -150,7 +149,7 @@ func (c *shareIndex) shares() (list []browse.Share) {
 				Name: r.Name, Addresses: []string{byID, r.Name}, Locations: c.replicaLocations(c.siblings(r)),
 				Nickname: name.Present, Aliases: append(name.At(r.From), name.Former),
 				Family: r.Source, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
-				LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot, IsRedundant: c.belongsToOwnShare(r),
+				BeforeMassChange: r.MassChange.Snapshot, IsRedundant: c.belongsToOwnShare(r),
 			})
 		}
 	}
@@ -205,7 +204,6 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 	}
 	for _, t := range s.tasks {
 		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, shares.Lineage(t))
-		share.LostFlags = cmp.Or(share.LostFlags, btrfs.InodeFlags(t.InodeFlags).Warning())
 	}
 	if i := slices.IndexFunc(s.tasks, func(t state.Task) bool { return t.Enabled }); i >= 0 && s.Path == "" {
 		share.Recreate = func(ctx context.Context, snapshot string, allowMissing bool) (int64, error) {

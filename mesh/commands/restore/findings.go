@@ -27,6 +27,9 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []finding
 	if part.Snapshot.Provenance.Edited {
 		notices = append(notices, finding.Of(finding.Edited{Snapshot: part.Snapshot.Name}))
 	}
+	if files := part.Snapshot.Provenance.GapsIn("."); len(files) > 0 {
+		notices = append(notices, finding.Of(finding.Unreadable{Snapshot: part.Snapshot.Name, Files: files}))
+	}
 	if from.IsFiltered() {
 		notices = append(notices, finding.Of(finding.Filtered{Ignored: from.Provenance.Ignored, Snapshot: from.lastUnfiltered()}))
 	}
@@ -88,13 +91,6 @@ func (o *Order) reportedDefects(s model.Snapshot, from StoredCopy) []finding.Not
 	}
 	var notices []finding.Notice
 	writer := from.Shelf.Task
-	flags := writer.InodeFlags
-	for _, t := range o.Finder.TasksOf(s) {
-		flags |= btrfs.InodeFlags(t.InodeFlags)
-	}
-	if flags.Warning() != "" {
-		notices = append(notices, finding.Of(finding.FlagsLost{Flags: flags}))
-	}
 	if len(writer.Omits) > 0 && !s.Provenance.ListsParts {
 		notices = append(notices, finding.Of(finding.Omitted{Parts: writer.Omits}))
 	}

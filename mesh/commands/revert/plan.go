@@ -231,7 +231,7 @@ func (p *Plan) parts() []model.RevertedPart {
 	for i, step := range p.Steps {
 		parts[i] = model.RevertedPart{
 			Path: step.Path, Share: step.Live.UUID, To: step.To, Ignored: step.Snapshot.Provenance.Ignored, Replica: step.Replica, Ends: step.Ends,
-			From: step.dir,
+			From: step.dir, Gaps: step.gaps(),
 		}
 	}
 	return parts
@@ -264,6 +264,10 @@ func (p *Plan) Describe() Change {
 		if step.Snapshot.IsFiltered() {
 			change.Notices = append(slices.Clip(change.Notices), p.noticeOfFilter(step))
 		}
+		if gaps := step.gaps(); len(gaps) > 0 {
+			lacks := finding.Unreadable{Snapshot: step.Snapshot.Name, Files: gaps}
+			change.Notices = append(slices.Clip(change.Notices), finding.Notice{Part: restore.PartName(step.Path), Finding: lacks})
+		}
 		if change.From == "" {
 			change.From = step.from
 		}
@@ -275,6 +279,9 @@ func (p *Plan) Describe() Change {
 	}
 	return change
 }
+
+// gaps returns the value for [inplace.RevertRequest.Gaps].
+func (s *Step) gaps() []string { return s.Snapshot.Provenance.GapsIn(s.dir) }
 
 func (p *Plan) noticeOfFilter(step *Step) finding.Notice {
 	n := finding.Notice{Part: restore.PartName(step.Path), Finding: finding.Filtered{Ignored: step.Snapshot.Provenance.Ignored}}

@@ -44,13 +44,6 @@ func (f AfterMassChange) explain(subject string) hint.Hint {
 	return about(subject, "many files were deleted or rewritten after the earlier snapshot %s", phrase.Snapshot(f.Snapshot))
 }
 
-// FlagsLost means that the copy lacks the flags of some files.
-type FlagsLost struct{ Flags btrfs.InodeFlags }
-
-func (f FlagsLost) explain(subject string) hint.Hint {
-	return about(subject, "%s", f.Flags.Warning())
-}
-
 // Omitted means that some nested subvolumes have no task.
 type Omitted struct{ Parts []string }
 

@@ -44,6 +44,17 @@ func (p *Pool) InodeFlags(ctx context.Context, s btrfs.Snapshot, since uint64) (
 	return reader.InodeFlags(ctx, s, since)
 }
 
+// FindGaps calls [btrfs.Pool.FindGaps]. A pool without that method cannot leave files out, so it finds none.
+func (p *Pool) FindGaps(ctx context.Context, share btrfs.Share, search btrfs.GapSearch) ([]btrfs.Gap, error) {
+	finder, ok := p.direct().Shares.(interface {
+		FindGaps(context.Context, btrfs.Share, btrfs.GapSearch) ([]btrfs.Gap, error)
+	})
+	if !ok {
+		return nil, nil
+	}
+	return finder.FindGaps(ctx, share, search)
+}
+
 // reverter is implemented by pools that can revert a share in place.
 type reverter interface {
 	PlanRevert(context.Context, inplace.RevertRequest) (inplace.Reversion, error)

@@ -14,6 +14,7 @@ var (
 	ShareRockstorReplica      = declare("share.rockstor_replica", "policies skip a share that Rockstor's own replication wrote", Note)
 	ShareSystem               = declare("share.system", "policies skip the subvolumes of the operating system", Note)
 	ShareTransient            = declare("share.transient", "policies skip subvolumes that a tool creates and deletes", Note)
+	ShareUnreadableFiles      = declare("share.unreadable_files", "the copies lack files that the disk of the share cannot read", Degraded)
 	DataUncopied              = declare("data.uncopied", "some data of this appliance is in no share", Note)
 	GuardMassChange           = declare("guard.mass_change", "many files of a share were deleted or rewritten", Degraded)
 	GuardAccepted             = declare("guard.accepted", "the source has accepted a mass change that a holder still pins", Note)

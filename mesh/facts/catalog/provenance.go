@@ -18,7 +18,7 @@ func (p *Pool) Record(ctx context.Context, snap btrfs.Snapshot, provenance model
 		return err
 	}
 	provenance.Version = model.ProvenanceVersion
-	provenance.Sequence = sequence
+	provenance.Sequence = max(provenance.Sequence, sequence)
 	provenance.Repeats, err = p.repeatedState(ctx, snap)
 	if err != nil { // the snapshot then counts as new work
 		p.catalog.Log.Warn("restored share not compared with its origin", "snapshot", snap.Name, "err", err)

@@ -17,14 +17,18 @@ import (
 const (
 	ruleMissingPart  = "part not copied"
 	ruleIgnoredFiles = "has ignored files"
+	ruleLastReadable = "last good version"
 )
 
 // addFallbackRules gives a rule to each snapshot on which a partial restore point depends. place may be nil.
 func addFallbackRules(rules [][]string, history []model.Snapshot, place *nesting.Holdings) {
+	isRetained := func(i int) bool { return len(rules[i]) > 0 || i == len(rules)-1 }
+	for _, i := range model.LastBeforeGaps(history, isRetained) {
+		rules[i] = append(rules[i], ruleLastReadable)
+	}
 	if place == nil {
 		return
 	}
-	isRetained := func(i int) bool { return len(rules[i]) > 0 || i == len(rules)-1 }
 	for _, i := range place.Fallbacks(history, isRetained) {
 		rule := ruleMissingPart
 		if place.IsEmptied(history[i+1]) {

@@ -300,16 +300,6 @@ func DirectlyNested(share btrfs.Share) []string {
 	})
 }
 
-// InodeFlags returns the flags that the source of r last reported for its share.
-func (svc *Service) InodeFlags(r Replica) (flags btrfs.InodeFlags) {
-	for _, t := range svc.ReportOf(r.ID.Source).Tasks {
-		if t.Route() == r.Route() {
-			flags |= t.InodeFlags
-		}
-	}
-	return flags
-}
-
 // addRestored adds the restored copies in one pool to a report.
 func (svc *Service) addRestored(pool *pools.Pool, list func() map[string]btrfs.Share, report *Report) {
 	copies, err := svc.Catalog.In(pool).RestoredCopies(list)

@@ -73,7 +73,7 @@ type Task struct {
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	Due       bool      `json:"due,omitempty"` // a run is in progress or about to start
 
-	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had
+	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had; a member before 2.0.0 warns of them
 
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share

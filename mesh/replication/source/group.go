@@ -33,6 +33,7 @@ type streamKey struct {
 	version          uint32
 	from             string
 	delta            bool
+	flags            btrfs.FlagScope
 }
 
 func newGroup(svc *Service) *group {
@@ -63,6 +64,7 @@ func (g *group) join(ctx context.Context, s *sending, r btrfs.SendRequest) *mult
 	defer g.mu.Unlock()
 	key := streamKey{
 		snapshot: r.Snapshot, parent: r.Parent, cloneSource: r.CloneSource, version: r.Version, from: r.From.String(), delta: r.Delta != nil,
+		flags: r.Flags,
 	}
 	t := g.transfers[key]
 	if t == nil || t.flowing {

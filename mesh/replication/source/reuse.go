@@ -34,6 +34,7 @@ type runDemand struct {
 	parent       btrfs.Snapshot
 	seen         []btrfs.Snapshot // the local snapshots when the run was decided
 	started, now time.Time
+	notBefore    time.Time
 }
 
 func (d runDemand) judge(snap btrfs.Snapshot) reuse {
@@ -42,7 +43,7 @@ func (d runDemand) judge(snap btrfs.Snapshot) reuse {
 	wasSpoiled := snap.Origin == d.task.Base && (len(d.onTarget) > 0 || d.isDamaged)
 	precedesTarget := len(d.onTarget) > 0 && snap.Time.Before(d.onTarget[0].Taken) // snapshots without a sequence are ordered by time
 	switch {
-	case isOnTarget, wasSpoiled, snap.OTransID <= d.parent.OTransID, snap.Time.After(d.now):
+	case isOnTarget, wasSpoiled, snap.OTransID <= d.parent.OTransID, snap.Time.After(d.now), snap.Time.Before(d.notBefore):
 		return never
 	case snap.Time.After(d.started): // for a run that started together with this one
 		return evenIfChanged

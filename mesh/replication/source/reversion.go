@@ -63,7 +63,7 @@ func (svc *Service) Save(ctx context.Context, pool *pools.Pool, subvolumes []Sub
 			return err
 		}
 		defer done()
-		jobs, err := svc.take(ctx, pool, tr, func(t state.Task) string { return t.Name })
+		jobs, err := svc.take(ctx, pool, tr, func(t state.Task) string { return t.Name }, nil) // an undo needs even unreadable files
 		if err != nil {
 			return err
 		}

@@ -58,6 +58,8 @@ type sending struct {
 	wanted plan.Round
 	round  *round // in which the before-check hooks have prepared the share; nil without such hooks
 
+	notBefore time.Time // earlier snapshots have a file that the run has found unreadable
+
 	dry               bool // a preview, which writes nothing
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
 }
@@ -108,7 +110,7 @@ func (s *sending) execute(ctx context.Context) error {
 	if errors.Is(err, sendstream.ErrDiverged) && ctx.Err() == nil {
 		err = s.restart(ctx)
 	}
-	return s.finish(ctx, err)
+	return s.finish(ctx, s.passOverUnreadable(ctx, err))
 }
 
 // restart repeats the run without the target's checkpoint, which belongs to a different send
@@ -241,7 +243,7 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 	s.snap, s.asOf, err = s.svc.snapshotTree(ctx, s.pool, s.task, s.share, func(snap btrfs.Snapshot) reuse {
 		return runDemand{
 			task: s.task, onTarget: s.have.Snapshots, isDamaged: s.isReplicaDamaged(), parent: s.known(d.Parent), seen: s.here,
-			started: s.run.Stored().Started, now: s.svc.Now(),
+			started: s.run.Stored().Started, notBefore: s.notBefore, now: s.svc.Now(),
 		}.judge(snap)
 	})
 	return err

@@ -9,6 +9,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/facts/catalog"
+	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/state/task"
 	"btrmesh/stream/wire"
 )
 
@@ -30,7 +32,12 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if err != nil {
 		return plan.Decision{}, err
 	}
-	if outdated || s.svc.rounds.owesRetry(s.task) {
+	hasHealed, err := s.hasHealed(ctx)
+	if err != nil {
+		return plan.Decision{}, err
+	}
+	isActive := lifecycle.PhaseOf(s.task) == task.Active
+	if outdated || s.svc.rounds.owesRetry(s.task) || (isActive && (hasHealed || s.owesFlags())) {
 		now.Generation = math.MaxUint64
 	}
 	if now.Own, err = s.failbackParent(ctx); err != nil {

@@ -112,6 +112,9 @@ func (s *sending) committed(ctx context.Context, sent *multicast) error {
 			s.fulfil(t, rec)
 			t.SkipBacklog = false
 			noteFlags(t)
+			if s.sendsOwnShare() {
+				t.Gaps = btrfs.ListGaps(s.sent.Gaps)
+			}
 			t.RunRequested = cmp.Or(t.RunRequested, s.followUp())
 			if t.FullRequested { // during this run
 				t.RunRequested = s.svc.Now()

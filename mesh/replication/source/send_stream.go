@@ -71,6 +71,7 @@ func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendR
 	r := btrfs.SendRequest{
 		Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version,
 		Compressed: version >= 2, From: from, Nested: true, CloneSource: s.cloneFrom.UUID, Forked: s.relatives.forked,
+		Flags: s.flagScope(),
 	}
 	if !r.Parent.IsZero() && s.usesDelta() {
 		r.Delta = new(btrfs.DeltaReport)

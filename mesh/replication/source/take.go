@@ -52,7 +52,11 @@ func (svc *Service) snapshotTree(
 		if err := svc.checkNotReverting(pool, tr.shares()...); err != nil {
 			return err
 		}
-		jobs, err = svc.take(ctx, pool, tr, tr.firstHolder)
+		suspects, err := svc.suspects(pool, tr)
+		if err != nil {
+			return err
+		}
+		jobs, err = svc.take(ctx, pool, tr, tr.firstHolder, suspects)
 		return err
 	})
 	if err != nil {
@@ -64,15 +68,17 @@ func (svc *Service) snapshotTree(
 
 // take takes and records a snapshot of each member. The caller must have the turn of the pool, because runs can
 // see a snapshot before it has its record.
-func (svc *Service) take(ctx context.Context, pool *pools.Pool, tr tree, holder func(state.Task) string) ([]*btrfs.SnapshotJob, error) {
+func (svc *Service) take(
+	ctx context.Context, pool *pools.Pool, tr tree, holder func(state.Task) string, suspects map[btrfs.UUID][]btrfs.Gap,
+) ([]*btrfs.SnapshotJob, error) {
 	jobs := make([]*btrfs.SnapshotJob, len(tr))
 	for i, m := range tr {
-		jobs[i] = &btrfs.SnapshotJob{Share: m.share, Task: holder(m.tasks[0])}
+		jobs[i] = &btrfs.SnapshotJob{Share: m.share, Task: holder(m.tasks[0]), Suspects: suspects[m.share.UUID]}
 		if err := svc.Catalog.In(pool).BeginEpoch(ctx, m.share.UUID); err != nil { // a copy is still better than none
 			svc.Log.Warn("epoch not recorded", "share", m.share.Name, "err", err)
 		}
 	}
-	if len(jobs) == 1 { // SnapshotAll is optional
+	if len(jobs) == 1 && len(jobs[0].Suspects) == 0 { // SnapshotAll is optional
 		jobs[0].Snapshot, jobs[0].Err = pool.Snapshot(ctx, jobs[0].Share, jobs[0].Task, svc.Now())
 	} else if err := pool.SnapshotAll(ctx, jobs, svc.Now()); err != nil {
 		return nil, err

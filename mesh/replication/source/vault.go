@@ -31,7 +31,9 @@ func (v *toVault) ask(ctx context.Context, _ []state.Run) (have wire.Have, err e
 	if v.session, err = v.svc.VaultJobs.Begin(ctx, v.task); err != nil {
 		return wire.Have{}, err
 	}
-	return v.session.Have(), nil
+	have = v.session.Have()
+	have.Flags = true
+	return have, nil
 }
 
 // adapt never refuses a run without a parent, because a vault stores no data twice. It also replaces a snapshot
@@ -85,7 +87,7 @@ func (v *toVault) send(ctx context.Context, d plan.Decision, awaitReview func())
 	})
 	err = v.store(ctx, vaultjobs.Upload{
 		Pool: v.pool, Snapshot: v.snap, Parent: v.known(d.Parent), Provenance: provenance, Run: v.run.Stored().Number, AsOf: v.asOf,
-		Thin: v.thin, Meter: meter, Ignore: v.filter, Parts: v.partPaths(),
+		Thin: v.thin, Meter: meter, Ignore: v.filter, Parts: v.partPaths(), VisitsAll: v.flagScope() == btrfs.AllFlags,
 		Waiting: func() { // the next runs can start, and share packs with each other
 			v.run.Waiting.Store(true)
 			v.svc.WakeUp()

@@ -44,7 +44,8 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	label, _ := r.svc.Catalog.In(r.pool).Label(r.replica, known) // unreadable records stop retention, but not runs
 	have := wire.Have{
 		Ended: ended, Snapshots: r.bases(known), Keep: label.Keep, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
-		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Thins: true, Relatives: r.findRelatives(ctx),
+		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Thins: true, Flags: true,
+		Relatives: r.findRelatives(ctx),
 	}
 	for _, own := range r.own {
 		have.Own = append(have.Own, own.Origin)

@@ -119,6 +119,7 @@ type Upload struct {
 	Provenance string
 	Ignore     ignore.Filter // as in Provenance
 	Parts      []string      // see backup.Request
+	VisitsAll  bool          // unchanged files need new nodes too
 	Run        uint64
 	AsOf       time.Time
 	Thin       *wire.Thinning // nil unless the run may delete snapshots to make room
@@ -141,7 +142,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 	}
 	upload := vaultpool.Upload{
 		Subject: s.subjectOf(u), Pool: u.Pool, Snapshot: u.Snapshot.UUID, Parent: u.Parent.UUID, Setup: setup,
-		Distrust: s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
+		Distrust: u.VisitsAll || s.IsDamaged() || (i >= 0 && !s.entries[i].IsIntact()), Reread: s.task.FullRequested,
 		Limit: s.svc.Limits.Task(s.task.Name), Meter: u.Meter, Waiting: u.Waiting, Ignore: u.Ignore, Parts: u.Parts,
 	}
 	got, err := s.storeOrReclaim(ctx, upload, u.Thin)

@@ -13,13 +13,14 @@ import (
 // maxTracedShares limits the shares whose files one cause names.
 const maxTracedShares = 3
 
-// WithFileNames adds the folders and files of mass changes to a status. Only a client that may see the files of the shares may
+// WithFileNames adds unreadable files, and the folders and files of mass changes, to a status. Only a client that may see the files of the shares may
 // get the result.
 func WithFileNames(st control.Status) control.Status {
 	st.Warnings = slices.Clone(st.Warnings)
 	for i, w := range st.Warnings {
 		st.Warnings[i].Text += phrase.Of(describeTraces(w.Scope))
 		st.Warnings[i].Hints = withFolderHint(w.Hints, w.Scope.Folder)
+		st.Warnings[i].Text, st.Warnings[i].Hints = withUnreadableNames(st.Warnings[i].Text, st.Warnings[i].Hints, w.Scope.Unreadable)
 	}
 	st.Causes = slices.Clone(st.Causes)
 	for i, c := range st.Causes {
@@ -32,6 +33,7 @@ func causeWithFileNames(c control.Cause) control.Cause {
 	c.Alarms = slices.Clone(c.Alarms)
 	var described []string
 	for _, w := range c.Warnings {
+		c.Text, c.Hints = withUnreadableNames(c.Text, c.Hints, w.Scope.Unreadable)
 		if w.Scope.Traces == nil {
 			continue
 		}

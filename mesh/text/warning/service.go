@@ -222,6 +222,11 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv), svc.isolatedVolumes(me),
 		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), svc.placesOnSameDisk(me, inv, r.Shares),
 		failedRecoveryTests(r.RecoveryTests), unknownOwners, forgotten, failedHooks(me, r.Tasks), svc.unverifiedCopies(r.Shares))
+	unreadable, err := svc.unreadableFiles()
+	if err != nil {
+		return r, err
+	}
+	list = append(list, unreadable...)
 	r.Conditions = WorstFirst(svc.withRefusals(svc.withShares(list, inv, r.Shares), me, inv))
 	svc.identify(r.Conditions)
 	scopeParts(r.Conditions, tree)
