@@ -85,9 +85,10 @@ func checkGapsFit(gaps []Gap) error {
 
 // GapSearch says where [Pool.FindGaps] looks.
 type GapSearch struct {
-	Known  []Gap
-	Failed *UnreadableError // of a snapshot of the share; may be nil
-	Since  uint64           // unless it is zero, all data from this transaction on is read too
+	Known      []Gap
+	WholeFiles bool             // a Known file that is readable at its offset is read in full
+	Failed     *UnreadableError // of a snapshot of the share; may be nil
+	Since      uint64           // unless it is zero, all data from this transaction on is read too
 }
 
 // FindGaps returns the files of a live share that are unreadable now, in the order of their inodes.
@@ -102,14 +103,15 @@ func (p *Pool) FindGaps(ctx context.Context, share Share, search GapSearch) (_ [
 }
 
 func findGaps(ctx context.Context, tree fstree.Tree, search GapSearch) ([]Gap, error) {
-	buffer, err := unix.Mmap(-1, 0, probeBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE) // aligned for O_DIRECT
-	if err != nil {
-		return nil, os.NewSyscallError("mmap", err)
-	}
-	defer unix.Munmap(buffer) //nolint:errcheck // fails only for a range that is not mapped
-	f := gapFinder{tree: tree, buffer: buffer}
+	f := gapFinder{tree: tree, buffer: make([]byte, probeBytes)}
 	for _, gap := range search.Known {
 		if err := f.probe(ctx, Extent{gap.Inode, gap.Offset, probeBytes}); err != nil {
+			return nil, err
+		}
+		if !search.WholeFiles {
+			continue
+		}
+		if err := f.probe(ctx, Extent{gap.Inode, 0, math.MaxInt64}); err != nil {
 			return nil, err
 		}
 	}
@@ -145,7 +147,6 @@ type gapFinder struct {
 
 // probe reads an extent from the disk, and adds the names of its file if that fails. The file need not exist.
 func (f *gapFinder) probe(ctx context.Context, e Extent) error {
-	const alignment = 64 << 10 // the largest block size
 	if e.Inode == 0 || slices.ContainsFunc(f.gaps, func(gap Gap) bool { return gap.Inode == e.Inode }) {
 		return nil
 	}
@@ -153,7 +154,7 @@ func (f *gapFinder) probe(ctx context.Context, e Extent) error {
 	if err != nil || !inode.IsRegular() {
 		return err
 	}
-	file, err := f.tree.OpenHandle(inode.Handle(), unix.O_RDONLY|unix.O_DIRECT|unix.O_NOATIME)
+	file, err := f.tree.OpenHandle(inode.Handle(), unix.O_RDONLY|unix.O_NOATIME)
 	if errors.Is(err, unix.ENOENT) {
 		return nil
 	}
@@ -161,15 +162,18 @@ func (f *gapFinder) probe(ctx context.Context, e Extent) error {
 		return err
 	}
 	defer file.Close() //nolint:errcheck // opened for reading
-	end := (e.Offset + e.Len + alignment - 1) / alignment * alignment
-	for at := e.Offset / alignment * alignment; at < end; at += probeBytes {
+	for at, end := e.Offset, e.Offset+e.Len; at < end; at += probeBytes {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		_, err := file.ReadAt(f.buffer[:min(end-at, probeBytes)], at)
+		// Cached pages would hide the damage. The kernel drops only the folios that lie wholly in the range.
+		if err := unix.Fadvise(int(file.Fd()), at/probeBytes*probeBytes, 2*probeBytes, unix.FADV_DONTNEED); err != nil {
+			return os.NewSyscallError("fadvise", err)
+		}
+		n, err := file.ReadAt(f.buffer[:min(end-at, probeBytes)], at)
 		switch {
 		case errors.Is(err, unix.EIO):
-			return f.add(e.Inode, at)
+			return f.add(e.Inode, at+int64(n))
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:

@@ -206,7 +206,7 @@ func (p *Pool) destroy(ctx context.Context, s Snapshot) error {
 	if err != nil {
 		return err
 	}
-	if err := p.DeleteByID(s.ID); err != nil && !errors.Is(err, unix.ENOENT) {
+	if err := p.deleteLocked(s); err != nil && !errors.Is(err, unix.ENOENT) {
 		return err
 	}
 	return p.unlink(snapshotsName, s.ShareUUID.String(), s.Name) // removes a link, and the share's directory if empty

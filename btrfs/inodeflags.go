@@ -118,3 +118,28 @@ func WhileUnlocked(file *os.File, change func() error) error {
 	}
 	return errors.Join(change(), relock())
 }
+
+// deleteLocked deletes a source snapshot, even if its top directory is immutable or append-only like that of its share.
+func (p *Pool) deleteLocked(s Snapshot) error {
+	refusal := p.DeleteByID(s.ID)
+	if !errors.Is(refusal, unix.EPERM) {
+		return refusal
+	}
+	top, err := p.OpenKnown(s.ID, s.UUID)
+	if err != nil {
+		return errors.Join(refusal, err)
+	}
+	defer top.Close() //nolint:errcheck // opened for reading
+	flags, err := fstree.FlagsOf(top)
+	if err != nil || flags&fstree.LockFlags == 0 { // it is being sent
+		return errors.Join(refusal, err)
+	}
+	if err := SetReadOnly(top, false); err != nil {
+		return err
+	}
+	_, err = Unlock(top)
+	if err := errors.Join(err, SetReadOnly(top, true)); err != nil { // no listing has a writable snapshot
+		return err
+	}
+	return p.DeleteByID(s.ID)
+}

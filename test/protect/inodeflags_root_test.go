@@ -3,25 +3,40 @@
 package protect
 
 import (
+	"bytes"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"btrmesh/test/support/lab"
 )
 
 const flaggedFiles = `cd photos; mkdir vm locked plain; echo cow >vm/cow; chattr +C vm; mkdir vm/sub
 	head -c 3000001 /dev/urandom >vm/disk; truncate -s 9M vm/disk; ln vm/disk plain/link; echo small >vm/sub/small; touch vm/empty
-	setfattr -n user.note -v kept vm/disk; echo 1 | tee locked/fixed log later earlier >/dev/null
+	chmod 4750 vm/disk; echo 1 | tee locked/fixed log later earlier >/dev/null
 	btrfs -q subvolume create locked/part; echo 1 >locked/part/fixed
 	chattr +i locked/fixed locked/part/fixed locked earlier; chattr +a log; chattr +dA plain`
 
-// wantSameFlags compares the flags, attributes, times and data of two files or trees.
+// wantSameFlags compares the flags, modes, times and data of two trees, and checks that got has no attribute of a copy.
 func wantSameFlags(t *testing.T, want, got string) {
 	t.Helper()
 	lab.MustRun(t, "bash", "-ec", `list() { (cd "$1"; find . -print0 | sort -z | while read -rd '' f; do
-			lsattr -d "$f"; getfattr -d -m - "$f"; test -d "$f" || stat -c '%y %h' "$f"; done); }
+			lsattr -d "$f"; test -d "$f" || stat -c '%y %h %a' "$f"; done); }
 		diff -u <(list "$0" 2>&1) <(list "$1" 2>&1); diff -r "$0" "$1"`, want, got)
+	err := filepath.WalkDir(got, func(name string, _ fs.DirEntry, err error) error {
+		names := make([]byte, 4096)
+		if n, _ := unix.Llistxattr(name, names); bytes.Contains(names[:max(n, 0)], []byte("btrmesh")) {
+			t.Errorf("%s has the attributes %q", name, names[:n])
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // startWithFlags copies a share whose flags have changed between runs.
@@ -99,4 +114,44 @@ func TestRun_ManyNoCOWFilesCostOnlyTheirChanges(t *testing.T) {
 		l.b.Must(l.takeOver()...)
 		l.b.InPool("test $(lsattr -l photos/db | grep -c No_COW) = 100000; grep -qx new photos/db/500")
 	})
+}
+
+// A target on 1.3.0 would take saved flags for damage. Once it is upgraded, it gets those of the files that it already has.
+//
+//test:full
+func TestRun_SavesFlagsOnceTheTargetIsUpgraded(t *testing.T) {
+	nodes := lab.New(t, "nas-a", "nas-b").Nodes
+	l := placeLab{a: nodes[0], b: nodes[1], share: nodes[0].Share("photos")}
+	l.a.Start()
+	l.b.StartRelease(lab.PreviousRelease())
+	lab.Pair(l.a, l.b)
+	l.a.InPool("cd photos; touch disk; chattr +C disk; seq 9999 | tee disk >fixed; chattr +i fixed; head -c 200K /dev/urandom >song")
+	l.rot(t, "song")
+	l.start("last=9")
+	l.b.Must("verify", "photos@nas-a", "--deep")
+	l.a.InPool("rm photos/song")
+	l.run()
+
+	l.b.Upgrade()
+	l.a.Eventually(lab.Patience, "nas-b answers", func() bool { return l.a.Pings(l.b) == nil })
+	l.run()
+	l.a.Kill(syscall.SIGKILL)
+	l.b.Must(l.takeOver()...)
+	wantSameFlags(t, l.share, l.b.Pool.Path()+"/photos")
+}
+
+//test:full
+func TestFailback_KeepsInodeFlags(t *testing.T) {
+	a, b, share := lab.TwoPaired(t)
+	l := placeLab{a: a, b: b, share: share}
+	a.InPool("cd photos; touch disk; chattr +C disk; seq 9999 | tee disk freed later >fixed; chattr +i fixed freed")
+	l.start("last=9")
+	a.Kill(syscall.SIGKILL)
+	b.Must(l.takeOver()...)
+	b.InPool("cd photos; chattr -i freed; chattr +a later; touch new; chattr +C new; seq 5000 | tee -a disk >new")
+	a.Start()
+	b.Eventually(lab.Patience, "nas-a answers", func() bool { return b.Pings(a) == nil })
+	a.Must("failback", "photos", "--yes")
+	a.InPool(`cd photos; test $(lsattr -l disk new | grep -c No_COW) = 2; lsattr -l fixed | grep -q Immutable
+		lsattr -l later | grep -q Append_Only; echo more >>freed; seq 5000 | cmp - new`)
 }

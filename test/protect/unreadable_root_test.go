@@ -107,7 +107,9 @@ func TestTakeOver_NamesUnreadableFile(t *testing.T) {
 		l.rot(t, "song")
 		l.start("last=1")
 		l.a.Kill(syscall.SIGKILL)
-		l.b.Refuses(exitIncomplete, "song", l.takeOver()...)
+		if _, diag, code := l.b.Run(l.takeOver()...); code != exitIncomplete || !strings.Contains(diag, "song") {
+			t.Errorf("exit code %d, want %d with the skipped file:\n%s", code, exitIncomplete, diag)
+		}
 		l.b.InPool("grep -qx fine photos/other; test ! -e photos/song")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/core/plan"
@@ -20,11 +21,13 @@ const maxGapSearches = 3
 // snapshots leave that file out. It returns the result of the last attempt.
 func (s *sending) passOverUnreadable(ctx context.Context, failure error) error {
 	for attempt := range maxGapSearches {
-		unreadable, isUnreadable := errors.AsType[*btrfs.UnreadableError](failure)
-		if !isUnreadable || !s.sendsOwnShare() || ctx.Err() != nil {
+		unreadable, isNamed := errors.AsType[*btrfs.UnreadableError](failure)
+		// A stream looks for its unreadable file only in new data, so it cannot name one that its parent has left out.
+		mayBeKnown := s.task.Gaps != "" && errors.Is(failure, syscall.EIO)
+		if (!isNamed && !mayBeKnown) || !s.sendsOwnShare() || ctx.Err() != nil {
 			break
 		}
-		search := btrfs.GapSearch{Known: s.task.Gaps.Gaps(), Failed: unreadable}
+		search := btrfs.GapSearch{Known: s.task.Gaps.Gaps(), WholeFiles: true, Failed: unreadable}
 		if attempt > 0 { // a second bad file suggests more, and each would cost another attempt
 			search.Since = s.known(s.run.Stored().Parent).OTransID + 1
 		}
