@@ -92,6 +92,7 @@ const (
 	newPartAttacked   trouble = "new-part-attacked"
 	setUpRepeated     trouble = "set-up-repeated"
 	falseAlarmFirst   trouble = "false-alarm-first"
+	badBlock          trouble = "bad-block"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -109,7 +110,7 @@ var (
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 		historyShort,
-		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst,
+		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst, badBlock,
 	}
 )
 

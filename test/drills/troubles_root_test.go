@@ -64,6 +64,7 @@ var troubleScripts = map[trouble]func(*drill){
 	newPartAttacked:   (*drill).attackNewPart,
 	setUpRepeated:     (*drill).repeatSetUp,
 	falseAlarmFirst:   (*drill).sufferAttackAfterChore,
+	badBlock:          (*drill).sufferBadBlock,
 }
 
 // loseFiles deletes every fifth file of the protected subvolumes, and follows docs/files.md.

@@ -19,7 +19,13 @@ func Corrupt(tb testing.TB, pool *btrfs.Pool, text []byte) {
 	if err := pool.SyncFS(); err != nil {
 		tb.Fatal(err)
 	}
-	disk, err := os.OpenFile(filepath.Join(filepath.Dir(pool.Path()), "image"), os.O_RDWR, 0)
+	CorruptImage(tb, filepath.Join(filepath.Dir(pool.Path()), "image"), text)
+}
+
+// CorruptImage is like [Corrupt] for the image of any file system that has been flushed.
+func CorruptImage(tb testing.TB, image string, text []byte) {
+	tb.Helper()
+	disk, err := os.OpenFile(image, os.O_RDWR, 0)
 	if err != nil {
 		tb.Fatal(err)
 	}
