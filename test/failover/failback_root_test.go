@@ -64,7 +64,8 @@ func TestFailback_ChangesLockedFiles(t *testing.T) {
 	a.InPool("cd photos; mkdir dir; echo old | tee log fixed dir/gone; chattr +a log; chattr +i fixed dir")
 	a.Must("protect", "--yes")
 	a.Must("sync")
-	lab.StandIn(a, b, "cd photos; echo new >>log; echo new | tee fixed dir/added; rm dir/gone")
+	lab.StandIn(a, b, `cd photos; echo new >>log; chattr -i fixed dir; echo new | tee fixed dir/added; rm dir/gone
+		chattr +i fixed dir`)
 	a.Must("failback", "photos", "--from", "nas-b", "--yes")
 	lab.WantDigest(t, "the failback", filepath.Join(a.Pool.Path(), "photos"), lab.DigestOf(t, filepath.Join(b.Pool.Path(), "photos")))
 	a.InPool("cd photos; lsattr -l log | grep -q Append_Only; lsattr -l fixed | grep -q Immutable")
