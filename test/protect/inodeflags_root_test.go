@@ -128,7 +128,7 @@ func TestRun_SavesFlagsOnceTheTargetIsUpgraded(t *testing.T) {
 	l.a.InPool("cd photos; touch disk; chattr +C disk; seq 9999 | tee disk >fixed; chattr +i fixed; head -c 200K /dev/urandom >song")
 	l.rot(t, "song")
 	l.start("last=9")
-	l.a.Must("verify", "photos")
+	l.b.Must("replica", "verify", "photos@nas-a", "--deep")
 	l.a.InPool("rm photos/song")
 	l.run()
 
@@ -142,15 +142,11 @@ func TestRun_SavesFlagsOnceTheTargetIsUpgraded(t *testing.T) {
 
 //test:full
 func TestFailback_KeepsInodeFlags(t *testing.T) {
-	a, b, share := lab.TwoPaired(t)
-	l := placeLab{a: a, b: b, share: share}
+	a, b, _ := lab.TwoPaired(t)
 	a.InPool("cd photos; touch disk; chattr +C disk; seq 9999 | tee disk freed later >fixed; chattr +i fixed freed")
-	l.start("last=9")
-	a.Kill(syscall.SIGKILL)
-	b.Must(l.takeOver()...)
-	b.InPool("cd photos; chattr -i freed; chattr +a later; touch new; chattr +C new; seq 5000 | tee -a disk >new")
-	a.Start()
-	b.Eventually(lab.Patience, "nas-a answers", func() bool { return b.Pings(a) == nil })
+	a.Must("protect", "--yes")
+	a.Must("sync")
+	lab.StandIn(a, b, "cd photos; chattr -i freed; chattr +a later; touch new; chattr +C new; seq 5000 | tee -a disk >new")
 	a.Must("failback", "photos", "--from", "nas-b", "--yes")
 	a.InPool(`cd photos; test $(lsattr -l disk new | grep -c No_COW) = 2; lsattr -l fixed | grep -q Immutable
 		lsattr -l later | grep -q Append_Only; echo more >>freed; seq 5000 | cmp - new`)

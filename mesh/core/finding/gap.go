@@ -13,6 +13,7 @@ type Unreadable struct {
 }
 
 func (f Unreadable) explain(subject string) hint.Hint {
-	return about(subject, "snapshot %s lacks %s, which its source could not read; restore such a file by its own name to get its last good version",
+	return about(subject,
+		"snapshot %s lacks %s, which its source could not read; restore such a file by its own name to get its last good version",
 		phrase.Snapshot(f.Snapshot), btrfs.Some(f.Files))
 }

@@ -13,8 +13,8 @@ import (
 // maxTracedShares limits the shares whose files one cause names.
 const maxTracedShares = 3
 
-// WithFileNames adds unreadable files, and the folders and files of mass changes, to a status. Only a client that may see the files of the shares may
-// get the result.
+// WithFileNames adds unreadable files, and the folders and files of mass changes, to a status.
+// Only a client that may see the files of the shares may get the result.
 func WithFileNames(st control.Status) control.Status {
 	st.Warnings = slices.Clone(st.Warnings)
 	for i, w := range st.Warnings {
