@@ -55,6 +55,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		all, warnings = h.withoutRejected(all)
 		h.needChoice(at, all[0].snapshot)
 		all = all[h.newestUnsaved(all):]
+		all = all[h.lastGood(all):]
 		chosen = all[0]
 	}
 	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}, warnings: warnings}

@@ -37,6 +37,8 @@ func TestRun_PassesOverUnreadableFile(t *testing.T) {
 		l.start("last=1")
 		a.InPool("head -c 200K /dev/urandom >photos/dir/song; echo 0 >photos/dir/other")
 		l.rot(t, "dir/song")
+		a.Must("task", "add", "photos", "--local-only", "--name", "local", "--every", "1h")
+		a.Must("task", "run", "local", "--wait") // its snapshot has the unreadable version
 		for i := range 4 {
 			a.InPool(fmt.Sprintf("echo %d >photos/dir/other", i))
 			l.run()
