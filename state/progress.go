@@ -50,6 +50,6 @@ type Findings struct {
 	// FlagsSaved means that the copy has the flags of all files. One from before 2.0.0 does not.
 	FlagsSaved bool `cbor:"314,keyasint,omitzero"`
 
-	// Gaps lists the files of the share that were unreadable in the last run. Only administrators may see their paths.
-	Gaps btrfs.GapList `cbor:"315,keyasint,omitzero"`
+	// Gaps is the btrfs.GapList of the files that were unreadable in the last run. Only administrators may see their paths.
+	Gaps string `cbor:"315,keyasint,omitzero"`
 }

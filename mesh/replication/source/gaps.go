@@ -27,7 +27,7 @@ func (s *sending) passOverUnreadable(ctx context.Context, failure error) error {
 		if (!isNamed && !mayBeKnown) || !s.sendsOwnShare() || ctx.Err() != nil {
 			break
 		}
-		search := btrfs.GapSearch{Known: s.task.Gaps.Gaps(), WholeFiles: true, Failed: unreadable}
+		search := btrfs.GapSearch{Known: btrfs.GapList(s.task.Gaps).Gaps(), WholeFiles: true, Failed: unreadable}
 		if attempt > 0 { // a second bad file suggests more, and each would cost another attempt
 			search.Since = s.known(s.run.Stored().Parent).OTransID + 1
 		}
@@ -65,7 +65,7 @@ func (s *sending) noteGaps(ctx context.Context, search btrfs.GapSearch) (isFound
 	s.svc.Log.Warn("unreadable files left out", "task", s.task.Name, "files", len(gaps))
 	return true, s.svc.Store.Update(func(tx *state.Tx) error {
 		return s.change(tx, func(t *state.Task) {
-			t.Gaps = btrfs.ListGaps(gaps)
+			t.Gaps = string(btrfs.ListGaps(gaps))
 			t.SkipBacklog = true
 			t.Stalled = plan.MaxStalledResumes
 		})
@@ -74,7 +74,7 @@ func (s *sending) noteGaps(ctx context.Context, search btrfs.GapSearch) (isFound
 
 // hasHealed reports whether a file that the copy lacks can be read again. A repair of the disk does not change the share.
 func (s *sending) hasHealed(ctx context.Context) (bool, error) {
-	known := s.task.Gaps.Gaps()
+	known := btrfs.GapList(s.task.Gaps).Gaps()
 	if len(known) == 0 || !s.sendsOwnShare() {
 		return false, nil
 	}
@@ -98,7 +98,7 @@ func (svc *Service) suspects(pool *pools.Pool, tr tree) (map[btrfs.UUID][]btrfs.
 	suspects := map[btrfs.UUID][]btrfs.Gap{}
 	for _, t := range tasks {
 		if t.Pool == pool.UUID && t.Enabled && t.Gaps != "" {
-			suspects[t.ShareUUID] = append(suspects[t.ShareUUID], t.Gaps.Gaps()...)
+			suspects[t.ShareUUID] = append(suspects[t.ShareUUID], btrfs.GapList(t.Gaps).Gaps()...)
 		}
 	}
 	return suspects, nil

@@ -26,7 +26,7 @@ func (svc *Service) unreadableFiles() (list []control.Condition, _ error) {
 	}
 	isListed := map[btrfs.UUID]bool{}
 	for _, t := range tasks {
-		gaps := t.Gaps.Gaps()
+		gaps := btrfs.GapList(t.Gaps).Gaps()
 		if !t.Enabled || len(gaps) == 0 || isListed[t.ShareUUID] {
 			continue
 		}
