@@ -15,6 +15,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/internal/fstree"
+	"btrmesh/btrfs/internal/property"
 )
 
 // CloneDeleted reflinks the entries of t that next lacks into an empty directory on the same btrfs, with the directories above
@@ -153,6 +154,9 @@ func (c *cloner) create(e Entry, makeEntry func(node) error) error {
 	n := node{dir, path.Base(e.Path)}
 	if err := makeEntry(n); err != nil {
 		return fmt.Errorf("clone a file: %w", err)
+	}
+	if e.Flags != 0 { // as in a replica, so that the file can expire
+		e.Xattrs = append(slices.Clip(e.Xattrs), Xattr{property.SavedFlags, []byte(e.Flags.Letters())})
 	}
 	_, err = n.apply(e, exact)
 	return err

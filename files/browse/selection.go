@@ -58,6 +58,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		all, warnings = h.withoutRejected(all)
 		h.needChoice(at, all[0].snapshot)
 		all = all[h.newestUnsaved(all):]
+		all = all[h.lastGood(all):]
 		chosen = all[0]
 	}
 	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}, warnings: warnings}
@@ -71,6 +72,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if !t.root.Entry.IsDir() {
 		return t, nil
 	}
+	t.warnOfUnreadable(t.selection)
 	if !t.root.filter().IsZero() { // a place that was not searched may have it whole
 		h.needAll()
 	}
@@ -95,6 +97,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 			return tree{}, err
 		}
 		t.contents[p] = content
+		t.warnOfUnreadable(content)
 	}
 	t.warnings = append(t.warnings, phrase.Each(t.filterWarnings())...)
 	return t, nil

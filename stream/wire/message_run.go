@@ -92,6 +92,7 @@ type Have struct {
 	Clones   bool `cbor:"10,keyasint,omitempty"`  // the target understands Begin.CloneSource
 	Thins    bool `cbor:"150,keyasint,omitempty"` // the target understands Begin.Thin
 	HasQuota bool `cbor:"151,keyasint,omitempty"` // the grant may allow less than FreeBytes
+	Flags    bool `cbor:"153,keyasint,omitempty"` // the target understands btrfs.SavedFlagsXattr
 
 	Keep string `cbor:"70,keyasint,omitempty"` // the retention that the replica has had so far; empty if unknown
 

@@ -31,6 +31,7 @@ func TestDeletedFiles_ReturnFromAPoolAndAVault(t *testing.T) {
 	}
 	run(`mkdir -p brief/empty renamed; head -c 3M /dev/urandom >brief/film; truncate -s 64M brief/sparse; ln brief/film brief/link
 		ln -s film brief/symlink; mkfifo brief/fifo; chown 1234:5678 brief/film; chmod 2750 brief; chattr +C brief/empty
+		touch brief/disk; chattr +C brief/disk; echo blocks >brief/disk
 		echo first >note; echo moved >renamed/moved; echo gone >renamed/gone; echo part >raw/part`)
 	want := lab.DigestOf(t, f.Share+"/brief")
 	run(`rm -r brief raw/part; echo second >note; mv renamed other; rm other/gone`)
@@ -56,6 +57,7 @@ func TestDeletedFiles_ReturnFromAPoolAndAVault(t *testing.T) {
 		if diff := btrfstest.Diff(want, lab.DigestOf(t, to)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
+		f.Shell(`lsattr -l ` + to + `/disk | grep No_COW`)
 		for path, content := range map[string]string{"raw/part": "part", "renamed/gone": "gone", "note/inner": "inner"} {
 			restore("restore", "photos/"+path, "--to", to+"/"+content)
 			f.Shell(fmt.Sprintf(`test "$(cat %s/%s)" = %[2]s`, to, content))
