@@ -55,6 +55,7 @@ type volume struct {
 	ctransid   uint64     // the source's value, if this was received
 	created    uint64     // transaction
 	generation uint64
+	written    uint64 // the transaction of the last WriteFile
 	frozen     bool // a share that is read-only
 	readOnly   bool
 	sending    int // sends in progress
@@ -284,7 +285,7 @@ func (f *Fake) RemoveFile(share, name string) error {
 func (f *Fake) change(op, share, name string, do func(files) error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	v, err := f.shares[share], fs.ErrNotExist
+	v, err := f.shareCalled(share), fs.ErrNotExist
 	if v != nil && v.frozen {
 		err = unix.EROFS
 	} else if v != nil && fs.ValidPath(name) {
@@ -295,6 +296,9 @@ func (f *Fake) change(op, share, name string, do func(files) error) error {
 	}
 	f.transaction++
 	v.generation = f.transaction
+	if op == "write" {
+		v.written = f.transaction
+	}
 	return nil
 }
 

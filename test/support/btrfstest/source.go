@@ -30,7 +30,7 @@ func (f *Fake) Shares(ctx context.Context) ([]btrfs.Share, error) {
 	return call(ctx, f, OpShares, func() ([]btrfs.Share, error) {
 		var list []btrfs.Share
 		for _, name := range slices.Sorted(maps.Keys(f.shares)) {
-			if v := f.shares[name]; !v.frozen {
+			if v := f.shares[name]; f.isListed(v) {
 				list = append(list, f.shareOf(name, v))
 			}
 		}
