@@ -38,6 +38,7 @@ func (p *Pool) Changed(
 	if err := SyncFS(dir); err != nil {
 		return nil, 0, err
 	}
+	private := p.privateInodesOf(share)
 	for it, err := range fstree.SearchSince(p.dir, share.ID, since.OTransID+1, fstree.Key{}, fstree.LastKey()) {
 		if err == nil && ctx.Err() != nil {
 			err = context.Cause(ctx)
@@ -47,6 +48,13 @@ func (p *Pool) Changed(
 		}
 		now, ok := fstree.InodeItemOf(it)
 		if !ok || now.Changed <= since.OTransID || now.Links == 0 || now.Mode&unix.S_IFMT == unix.S_IFDIR {
+			continue
+		}
+		isPrivate, err := private.has(it.ID)
+		if err != nil {
+			return files, count, err
+		}
+		if isPrivate {
 			continue
 		}
 		before, err := fstree.ReadInode(p.dir, since.ID, it.ID)
@@ -157,7 +165,8 @@ func (p *Pool) IsAsTaken(ctx context.Context, s Snapshot) (same bool, err error)
 // newer tree leaves are read. fs is any open file on the file system. IsAsMade needs CAP_SYS_ADMIN.
 func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 	transID, at := s.OTransID, s.OTime
-	if !s.ReceivedUUID.IsZero() && s.RTransID >= transID {
+	wasWritten := !s.ReceivedUUID.IsZero() || s.isTrimmed()
+	if wasWritten && s.RTransID >= transID {
 		transID, at = s.RTransID, s.RTime
 	}
 	if s.CTransID <= transID {

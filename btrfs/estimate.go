@@ -145,7 +145,7 @@ func (p *Pool) measure(share Share, parent UUID, count func(*sendPlan) (int64, e
 		return 0, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	plan := sendPlan{snapshot: dir, sub: Subvolume{ID: share.ID, UUID: share.UUID}, flags: sendCompressed}
+	plan := sendPlan{snapshot: dir, sub: Subvolume{ID: share.ID, UUID: share.UUID}, flags: sendCompressed, private: p.privateInodesOf(share)}
 	if !parent.IsZero() {
 		if plan.parent, err = p.Subvolume(parent); err != nil {
 			return 0, err

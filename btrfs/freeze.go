@@ -26,6 +26,7 @@ func (e *InUseError) Error() string {
 
 // Freeze makes a share read-only. A process that already has a file open or mapped for writing
 // could still modify it, so Freeze then leaves the share writable and returns an [*InUseError].
+// The top is only checked, and stays writable.
 // It also fails if it cannot rule that out. It needs CAP_SYS_ADMIN and CAP_LEASE, and CAP_SYS_PTRACE to name the process.
 func (p *Pool) Freeze(ctx context.Context, share Share) error {
 	return p.setFrozen(ctx, share, true)
@@ -40,10 +41,13 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 		return sys.Fail("open share", p.path+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
+	if share.Top && frozen {
+		return p.checkNoWriters(ctx, dir, share)
+	}
 	if err := SetReadOnly(dir, frozen); err != nil || !frozen {
 		return err
 	}
-	if err := checkNoWriters(ctx, dir, share); err != nil {
+	if err := p.checkNoWriters(ctx, dir, share); err != nil {
 		return errors.Join(err, SetReadOnly(dir, false))
 	}
 	return nil
@@ -51,9 +55,9 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 
 // checkNoWriters tests every file with a lease. The list of processes would be faster, but it lacks the files that the
 // kernel holds.
-func checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error {
+func (p *Pool) checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error {
 	tree := fstree.Tree{Root: subvolume, ID: share.ID}
-	number, err := tree.FindOpenFile(ctx, openfiles.Counter(ctx, share.Name))
+	number, err := tree.FindOpenFile(ctx, p.privateInodesOf(share).has, openfiles.Counter(ctx, share.Name))
 	if err != nil {
 		return fmt.Errorf("check %s for open files: %w", share.Name, err)
 	}

@@ -26,7 +26,7 @@ func (p *Pool) CheckIdle(ctx context.Context, share Share) error {
 	if err := p.checkNotRoot(dir, share); err != nil {
 		return err
 	}
-	return checkNoWriters(ctx, dir, share)
+	return p.checkNoWriters(ctx, dir, share)
 }
 
 // PreviewIdle predicts the result of [Pool.CheckIdle], or of [Pool.CheckFolderIdle] if folder is not empty, at a cost
@@ -49,7 +49,11 @@ func (p *Pool) PreviewIdle(ctx context.Context, share Share, folder string) erro
 		if err != nil {
 			return err
 		}
-		if !file.IsRegular() || !sys.IsWithin(tree.Describe(number, ""), folder) {
+		isPrivate, err := p.privateInodesOf(share).has(number)
+		if err != nil {
+			return err
+		}
+		if isPrivate || !file.IsRegular() || !sys.IsWithin(tree.Describe(number, ""), folder) {
 			continue
 		}
 		isOpen, err := tree.StaysOpen(ctx, file.Handle())

@@ -28,6 +28,11 @@ func (p *Pool) ShareByUUID(ctx context.Context, uuid UUID) (Share, error) {
 	if err != nil {
 		return Share{}, err
 	}
+	if base, err := Info(p.dir); err == nil && base.ID == info.ID {
+		if top, isShare, err := p.top(); err != nil || isShare {
+			return top, err
+		}
+	}
 	f, err := readEnclosing(p.dir, info.ID)
 	if err != nil {
 		return Share{}, err

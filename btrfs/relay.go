@@ -61,6 +61,13 @@ func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(fstree.Ite
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+		isPrivate, err := s.private.has(it.ID)
+		if err != nil {
+			return err
+		}
+		if isPrivate {
+			continue
+		}
 		if err := visit(it); err != nil {
 			return err
 		}

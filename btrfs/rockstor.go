@@ -70,12 +70,12 @@ func (p *Pool) snapshotInfo(at string) (Subvolume, error) {
 	return info, err
 }
 
-// createLinkedSnapshot creates the read-only snapshot entry, and before it the link name. It returns EEXIST if either exists.
-func createLinkedSnapshot(dir *os.File, name, entry string, src *os.File) error {
+// createLinked makes the link name, and then has create make entry. It returns EEXIST if either exists.
+func createLinked(dir *os.File, name, entry string, create func(entry string) error) error {
 	if err := unix.Symlinkat(entry, int(dir.Fd()), name); err != nil {
 		return sys.Fail("create link", dir.Name()+"/"+name, err)
 	}
-	if err := CreateSnapshot(dir, entry, src, true); err != nil {
+	if err := create(entry); err != nil {
 		return errors.Join(err, unix.Unlinkat(int(dir.Fd()), name, 0))
 	}
 	return nil

@@ -25,6 +25,7 @@ type Share struct {
 	Elsewhere  bool   // not under the pool's path
 	Mounted    bool   // the root of a mount, or the default subvolume; only [Pool.Shares] sets this
 	System     bool   // part of the running operating system, such as /var; only [Pool.Shares] sets this
+	Top        bool   // the files at the top of the pool; see [TopName]
 	ID         uint64
 	UUID       UUID
 	MadeFrom   UUID     // subvolume that it was snapshotted from, as in a rollback; zero if none
@@ -38,9 +39,12 @@ type Share struct {
 	RockstorReplica bool
 }
 
+// IsFrozen reports whether [Pool.Freeze] has nothing left to change. The top stays writable, because it holds .btrmesh.
+func (s Share) IsFrozen() bool { return s.ReadOnly || s.Top }
+
 // Shares lists, by name, the writable subvolumes under the pool's path and those
 // of its file system that are mounted elsewhere or are the default subvolume. It
-// omits .btrmesh, the subvolume that contains the path, and the snapshots of other
+// lists the top once that has files of its own. It omits .btrmesh and the snapshots of other
 // tools, unless one is in use as a share. With an error, it returns the shares that could be read.
 func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
 	defer sys.WrapError("list shares", p.path, &err)
@@ -96,8 +100,10 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 	}
 	elsewhere, elseErr := p.sharesElsewhere(ctx, f, mounted, paths, used)
 	shares = slices.DeleteFunc(append(shares, elsewhere...), func(s Share) bool { return isStoredSnapshot(s, mounted[s.ID]) })
+	top, topErr := p.listedTop(ctx)
+	shares = append(shares, top...)
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
-	return shares, errors.Join(pathErr, usedErr, elseErr, p.markSystem(f, shares), p.markRockstorReplicas(f, shares))
+	return shares, errors.Join(pathErr, usedErr, elseErr, topErr, p.markSystem(f, shares), p.markRockstorReplicas(f, shares))
 }
 
 func sharesOf(f forest, paths map[uint64]string, used map[uint64]int64) []Share {
@@ -165,6 +171,9 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 	if ctx.Err() != nil {
 		return Share{}, context.Cause(ctx)
 	}
+	if top, isTop, err := p.topCalled(name); err != nil || isTop {
+		return top, err
+	}
 	dir, err := p.find(name)
 	if err != nil {
 		return Share{}, err
@@ -223,9 +232,13 @@ func (p *Pool) ShareAt(ctx context.Context, dir *os.File) (Share, error) {
 
 // Place opens the parent directory of the share called name and returns the share's base name. The
 // share need not exist. Place returns fs.ErrNotExist if the parent is missing and fs.ErrInvalid if
-// name is not a valid share name.
+// name is not a valid share name. It returns fs.ErrExist for the top, which can be neither created nor moved.
 func (p *Pool) Place(name string) (dir *os.File, entry string, err error) {
-	if err = CheckShareName(name); err == nil {
+	_, isTop, err := p.topCalled(name)
+	if isTop {
+		err = fmt.Errorf("it is the top of the pool: %w", fs.ErrExist)
+	}
+	if err = cmp.Or(err, CheckShareName(name)); err == nil {
 		dir, err = sys.OpenBeneath(p.dir, path.Dir(name), unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	}
 	return dir, path.Base(name), sys.Fail("open parent directory of share", p.path+"/"+name, err)
@@ -234,7 +247,7 @@ func (p *Pool) Place(name string) (dir *os.File, entry string, err error) {
 func CheckShareName(name string) error {
 	switch {
 	case name == "" || name == ".":
-		return fmt.Errorf("the top of a pool cannot be a share: %w", fs.ErrInvalid)
+		return fmt.Errorf("the files at the top of a pool are the share %s: %w", TopName, fs.ErrInvalid)
 	case !sys.IsCleanRelative(name):
 		return fmt.Errorf("the name is not a clean path below the pool: %w", fs.ErrInvalid)
 	case isPrivate(name):

@@ -76,6 +76,9 @@ func (p *Pool) nameOf(f forest, id uint64) (name string, elsewhere bool, err err
 		return "", false, err
 	}
 	if id == base.Tree {
+		if _, isShare, _ := p.top(); isShare { // otherwise the general advice fits
+			return "", false, CheckShareName(".")
+		}
 		return "", false, fmt.Errorf("the subvolume is the pool itself, where btrmesh stores its own files; "+
 			"mount the top level (subvolid=%d) elsewhere and use that as the pool: %w", fstree.TreeTop, fs.ErrInvalid)
 	}

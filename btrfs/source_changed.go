@@ -49,7 +49,7 @@ func (s *inodeSource) firstChange() uint64 {
 	ofOneShare := !s.oldInfo.ParentUUID.IsZero() && s.oldInfo.ParentUUID == s.nowInfo.ParentUUID
 	parentIsEarlier := s.oldInfo.OTransID != 0 && s.oldInfo.OTransID < s.nowInfo.OTransID
 	// A receive changes a subvolume after its creation.
-	parentWasReceived := s.oldInfo.RTransID > s.oldInfo.OTransID
+	parentWasReceived := s.oldInfo.RTransID > s.oldInfo.OTransID && !s.oldInfo.isTrimmed()
 	if !ofOneShare || !parentIsEarlier || parentWasReceived {
 		return 0
 	}

@@ -121,7 +121,7 @@ func (t *tails) restore(one tail) ([]sendstream.Command, error) {
 // returns.
 func firstOwnLeaf(snap, base Subvolume) uint64 {
 	ofOneShare := !base.ParentUUID.IsZero() && base.ParentUUID == snap.ParentUUID
-	unchanged := base.OTransID != 0 && base.CTransID <= base.OTransID
+	unchanged := base.OTransID != 0 && base.isUntouched()
 	if ofOneShare && unchanged && base.OTransID <= snap.OTransID {
 		return base.OTransID + 1
 	}

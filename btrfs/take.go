@@ -44,7 +44,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 		all.Go(func() {
 			defer sys.WrapError("snapshot share", job.Share.Name, &job.Err)
 			if job.Err == nil {
-				job.Snapshot, job.Err = p.takeSnapshot(sites[i], job.Share, at, crowded)
+				job.Snapshot, job.Err = p.takeSnapshot(ctx, sites[i], job.Share, at, crowded)
 			}
 			if job.Err == nil {
 				job.Snapshot.Tasks = []string{job.Task}
@@ -59,6 +59,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 // snapshotSite holds the open directories that one snapshot needs.
 type snapshotSite struct {
 	share, dir, holds *os.File
+	isStaged          bool // see createStaged
 	crowded           bool // another snapshot is named after the same second
 }
 
@@ -66,7 +67,13 @@ func (s *snapshotSite) open(p *Pool, job *SnapshotJob, at time.Time) (err error)
 	if s.share, err = p.OpenKnown(job.Share.ID, job.Share.UUID); err != nil {
 		return err
 	}
-	if !job.Share.Received {
+	info, err := Info(s.share)
+	if err != nil {
+		return err
+	}
+	hasForeignOrigin := !job.Share.Received && !info.ReceivedUUID.IsZero()
+	s.isStaged = job.Share.Top || (hasForeignOrigin && info.ReadOnly)
+	if hasForeignOrigin && !info.ReadOnly {
 		if err := clearReceivedUUID(s.share); err != nil {
 			return err
 		}
@@ -89,7 +96,7 @@ func (s *snapshotSite) close() {
 
 // takeSnapshot creates a snapshot under the first unused candidate name. It creates the hold first
 // for crash safety; see sendPath.
-func (p *Pool) takeSnapshot(site snapshotSite, share Share, at time.Time, crowded bool) (Snapshot, error) {
+func (p *Pool) takeSnapshot(ctx context.Context, site snapshotSite, share Share, at time.Time, crowded bool) (Snapshot, error) {
 	// The whole-second name may belong to a snapshot that only a target still has. A snapshot of
 	// a replica keeps the name of the original.
 	for name, when := range SnapshotNames(at) {
@@ -98,7 +105,7 @@ func (p *Pool) takeSnapshot(site snapshotSite, share Share, at time.Time, crowde
 		}
 		err := addHold(site.holds, name, share.UUID, name)
 		if err == nil {
-			if err = p.createSourceSnapshot(site, share.UUID, name); err != nil {
+			if err = p.createSourceSnapshot(ctx, site, share, name); err != nil {
 				err = errors.Join(err, unix.Unlinkat(int(site.holds.Fd()), name, 0))
 			}
 		}
@@ -118,11 +125,17 @@ func (p *Pool) takeSnapshot(site snapshotSite, share Share, at time.Time, crowde
 }
 
 // createSourceSnapshot returns EEXIST if the name is in use.
-func (p *Pool) createSourceSnapshot(site snapshotSite, share UUID, name string) error {
-	if p.rockstorNames {
-		return createLinkedSnapshot(site.dir, name, privateSnapshotName(share.String(), name), site.share)
+func (p *Pool) createSourceSnapshot(ctx context.Context, site snapshotSite, share Share, name string) error {
+	create := func(entry string) error {
+		if site.isStaged {
+			return p.createStaged(ctx, site.dir, entry, site.share, share)
+		}
+		return CreateSnapshot(site.dir, entry, site.share, true)
 	}
-	return CreateSnapshot(site.dir, name, site.share, true)
+	if p.rockstorNames {
+		return createLinked(site.dir, name, privateSnapshotName(share.UUID.String(), name), create)
+	}
+	return create(name)
 }
 
 // hasNameInSecond reports whether any of dirs has an entry named after the same second as t.
@@ -144,10 +157,6 @@ func hasNameInSecond(t time.Time, dirs ...*os.File) (bool, error) {
 // as btrfs-progs does. Otherwise all its read-only snapshots would inherit that UUID, and SEND
 // would use it instead of their own.
 func clearReceivedUUID(share *os.File) error {
-	info, err := Info(share)
-	if err != nil || info.ReceivedUUID.IsZero() {
-		return err
-	}
-	_, err = SetReceived(share, UUID{}, 0, time.Time{})
+	_, err := SetReceived(share, UUID{}, 0, time.Time{})
 	return err
 }

@@ -56,7 +56,7 @@ func (p *Pool) discountReads(ctx context.Context, share Share, version Version, 
 	}
 	var older []Snapshot
 	for _, s := range all {
-		if s.OTransID < touched && s.CTransID <= s.OTransID {
+		if s.OTransID < touched && (share.Top || s.CTransID <= s.OTransID) { // trimming writes to a snapshot
 			older = append(older, s)
 		}
 	}
@@ -89,6 +89,15 @@ func (p *Pool) compareWith(ctx context.Context, share Share, snap Snapshot, sinc
 	if err != nil {
 		return comparison{}, err
 	}
+	private := p.privateInodesOf(share)
+	var taken Subvolume
+	if share.Top {
+		f, err := readEnclosing(p.dir, snap.ID)
+		if err != nil {
+			return comparison{}, err
+		}
+		taken = f.at(snap.ID).Subvolume
+	}
 	before := itemWindow{fs: p.dir, tree: snap.ID, items: map[fstree.Key][]byte{}}
 	for it, err := range fstree.SearchSince(p.dir, share.ID, since, fstree.Key{}, fstree.LastKey()) {
 		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
@@ -98,7 +107,14 @@ func (p *Pool) compareWith(ctx context.Context, share Share, snap Snapshot, sinc
 		if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: the snapshot was just deleted
 			return comparison{}, err
 		}
-		if !found || !equalExceptAccess(it, data) {
+		if found && equalExceptAccess(it, data) {
+			continue
+		}
+		isTrimmedAway, err := private.explains(it, data, taken)
+		if err != nil {
+			return comparison{}, err
+		}
+		if !isTrimmedAway {
 			return comparison{differs: true}, nil
 		}
 	}

@@ -30,7 +30,10 @@ func (p *Pool) Warnings(ctx context.Context, share Share) (list []string, err er
 		return nil, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	inside, err := nested(ctx, p.dir, fstree.Location{Tree: share.ID})
+	var inside []string
+	if !share.Top { // the others are shares of their own
+		inside, err = nested(ctx, p.dir, fstree.Location{Tree: share.ID})
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -80,10 +83,11 @@ var toolFolders = []string{DirName, ".Trash", ".recycle", ".beeshome", ".fsevent
 
 // HiddenFolders is like [Folders] for the hidden directories, apart from wastebaskets and the indexes of known programs.
 func HiddenFolders(path string) []string {
-	return folders(path, func(name string) bool {
-		isOfTool := slices.ContainsFunc(toolFolders, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-		return strings.HasPrefix(name, ".") && !isOfTool
-	})
+	return folders(path, func(name string) bool { return strings.HasPrefix(name, ".") && !isToolFolder(name) })
+}
+
+func isToolFolder(name string) bool {
+	return slices.ContainsFunc(toolFolders, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 func folders(path string, isWanted func(name string) bool) (names []string) {

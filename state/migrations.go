@@ -37,6 +37,7 @@ var migrations = []migration{
 	5: {3, "mark the members that predate trust", markMembersBeforeTrust},
 	6: {3, "remove the settings of policies from tasks", dropPolicySettings},
 	7: {3, "convert open alerts", convertAlerts},
+	8: {3, "exclude the dismissed folders of pools", excludeDismissedFolders},
 }
 
 // firstStep returns the number of the first step that data of the given schema lacks.

@@ -2,6 +2,7 @@ package inplace
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -62,19 +63,58 @@ func (p *revertPlanner) pinAll(r pinRequest) error {
 			return err
 		}
 	}
-	for _, at := range r.mounts {
+	if err := p.pinMounts(r.mounts); err != nil || r.private == "" {
+		return err
+	}
+	entry, err := p.pin(r.private)
+	p.pins.opaque[entry] = true
+	return err
+}
+
+// pinInTop is pinAll for the top of a pool. Each subvolume in it is another share, and stays whatever the snapshot has there.
+func (p *revertPlanner) pinInTop(r pinRequest) error {
+	private, err := btrfs.PrivateEntries(p.share.Root)
+	if err != nil {
+		return err
+	}
+	for _, name := range private {
+		p.pins.opaque[fstree.EntryName{Dir: fstree.RootInode, Name: name}] = true
+	}
+	subvolumes, err := p.share.NestedEntries()
+	if err != nil {
+		return err
+	}
+	for entry := range subvolumes {
+		at, err := p.share.PathOf(entry)
+		if errors.Is(err, unix.ENOENT) { // runs continue in .btrmesh
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if first, _, _ := strings.Cut(at, "/"); slices.Contains(private, first) {
+			continue
+		}
+		p.pins.opaque[entry] = true
+		if entry.Dir == fstree.RootInode {
+			continue
+		}
+		if _, err := p.pin(path.Dir(at)); err != nil { // a saved snapshot has no stub to pin
+			return err
+		}
+	}
+	return p.pinMounts(r.mounts)
+}
+
+func (p *revertPlanner) pinMounts(mounts []string) error {
+	for _, at := range mounts {
 		entry, err := p.pin(at)
 		if err != nil {
 			return err
 		}
 		p.pins.mounts[entry] = true
 	}
-	if r.private == "" {
-		return nil
-	}
-	entry, err := p.pin(r.private)
-	p.pins.opaque[entry] = true
-	return err
+	return nil
 }
 
 // resolveInSnapshot is resolve for the counterpart of a path in the share.

@@ -119,7 +119,12 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 			return nil, err
 		}
 	}
-	if err := planner.pinAll(pinned); err != nil {
+	if r.Share.Top {
+		err = planner.pinInTop(pinned)
+	} else {
+		err = planner.pinAll(pinned)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if !r.Ignored.IsZero() {

@@ -26,7 +26,7 @@ func taskCommand() command {
 				flagTo.define("the target `APPLIANCE`, or APPLIANCE:POOL"),
 				flagPool.define("`POOL` on the target (default: the only one that it grants)"),
 				flagLocalOnly.define("keep snapshots on this appliance only; this is not a backup"),
-				flagRecursive.define("include nested subvolumes, now and later, by adding a policy"),
+				&cli.BoolFlag{Name: flagRecursive.name(), Value: true, Usage: "include nested subvolumes, now and later; =false leaves them out"},
 				flagName.define("`NAME` of the task (default: SHARE-APPLIANCE)"),
 			}, settingFlags()...),
 			help: commandDoc{

@@ -86,8 +86,8 @@ func runTaskAdd(s *session) error {
 		Share: s.arg(0), To: s.text(flagTo), Pool: s.text(flagPool), Name: s.text(flagName), Dry: s.dry,
 		TaskSettings: patch.Apply(task.Settings{}), NoVerify: patch.DisablesVerify(), LocalOnly: s.has(flagLocalOnly),
 	}
-	if s.has(flagRecursive) {
-		return ask(s, control.RoutePolicyForTree, req, s.policyLines("added"))
+	if !s.has(flagRecursive) {
+		req.Recursive = new(false)
 	}
 	return ask(s, control.RouteTaskAdd, req, s.addedLines)
 }
@@ -108,8 +108,12 @@ func (s *session) addedLines(c control.TaskChange) []string {
 		fmt.Sprintf("✓ task %s %s: %s → %s %s. %s",
 			t.Name, addedOrResumed(c.Resumed), t.Share, s.place(say.Destination(t)), say.Schedule(t.TaskSettings), first),
 	}
+	verb := "copies"
+	if t.Relay {
+		verb = "relays"
+	}
 	for _, part := range c.Nested {
-		lines = append(lines, fmt.Sprintf("  Task %s relays the nested subvolume %s.", part.Name, part.Share))
+		lines = append(lines, fmt.Sprintf("  Task %s %s the nested subvolume %s.", part.Name, verb, part.Share))
 	}
 	if c.Base != "" {
 		lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.", c.Base, t.Target))

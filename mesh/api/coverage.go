@@ -4,7 +4,6 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -116,17 +115,6 @@ func (a *API) mountsBelow(dir string) (warnings []string) {
 	return warnings
 }
 
-// hasUncoveredFiles reports whether clients may have saved files in a replaced share, or in one of its parts.
-func (a *API) hasUncoveredFiles(old control.Share) bool {
-	findings := sharetree.Arrange(a.svc.Inventory.ReportOf(a.Me).Findings, func(f coverage.Finding) (string, string) {
-		return f.Other.PoolName, f.Other.Name
-	})
-	return slices.ContainsFunc(findings.At(old.Pool, old.Name).All(), func(f coverage.Finding) bool {
-		isSettled := f.Accepted && f.Kind == coverage.ReplacedChanged
-		return !isSettled
-	})
-}
-
 // uncopiedNotes returns the note about data outside the shares, once this appliance copies any or has a policy.
 func (a *API) uncopiedNotes(ctx context.Context, st control.Status, removedVaults []string, hasPolicy bool) ([]control.Condition, error) {
 	if !hasPolicy && !slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && !t.LocalOnly && !t.Relay }) {
@@ -135,14 +123,6 @@ func (a *API) uncopiedNotes(ctx context.Context, st control.Status, removedVault
 	found, err := a.svc.Inventory.Uncopied(ctx, slices.Concat(a.vaultDirectories(), removedVaults))
 	if err != nil {
 		return nil, err
-	}
-	for _, c := range st.Warnings {
-		if c.Code == warncode.PoolFolders {
-			pool, _ := a.Engine.Pools.Named(c.Subject)
-			found.Folders = slices.DeleteFunc(found.Folders, func(folder string) bool {
-				return path.Dir(folder) == pool.Path && !strings.HasPrefix(path.Base(folder), ".")
-			})
-		}
 	}
 	text := apiview.UncopiedText(found)
 	if text == "" {
@@ -170,7 +150,7 @@ func (a *API) uncopiedBy(ctx context.Context, p control.Policy, disks []string) 
 }
 
 // unselectableParts describes the subvolumes inside the shares of a policy that it neither selects nor skips. They are
-// read-only, or outside the path of their pool.
+// outside the path of their pool.
 func (a *API) unselectableParts(ctx context.Context, p control.Policy) (sentences []string) {
 	type address struct{ pool, share string }
 	isSelected := map[address]bool{}

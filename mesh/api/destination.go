@@ -81,7 +81,7 @@ func (a *API) withFirstStep(ctx context.Context, e *problem.Error) *problem.Erro
 	}
 	notes := a.noPoolNotes(true)
 	if len(notes) == 0 {
-		return a.withFolderNote(ctx, a.withDestinations(ctx, e))
+		return a.withDestinations(ctx, e)
 	}
 	explained := problem.Errorf(e.Code, "%s", notes[0].Text)
 	explained.Hints = notes[0].Hints

@@ -7,11 +7,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
-	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/warncode"
@@ -130,43 +128,18 @@ func (a *API) untrustedNotes() ([]control.Condition, error) {
 	return notes, nil
 }
 
-// byProductNotes returns a note for each copy that policies leave out, and one per pool for container
-// subvolumes, of which there may be hundreds. shares are those that exist now.
-func (a *API) byProductNotes(shares []control.Share) []control.Condition {
-	var notes []control.Condition
-	hasContainerNote := map[string]bool{}
+// transientNotes returns one note per pool for the container subvolumes that policies leave out, of which there may be
+// hundreds. shares are those that exist now.
+func (a *API) transientNotes(shares []control.Share) (notes []control.Condition) {
+	hasNote := map[string]bool{}
 	for _, b := range a.svc.Policies.ByProducts() {
 		name, pool := b.Share.Name, b.Share.PoolName
-		switch now, exists := findShare(shares, pool, name); {
-		case !exists, a.isAwaited(now), a.hasStrandedWarning(b.Share.UUID), a.isInUse(b.Share.UUID):
-		case b.Reason != placement.Transient:
-			notes = append(notes, a.copyNote(b, now, shares))
-		case !hasContainerNote[pool]:
-			hasContainerNote[pool] = true
-			notes = append(notes, apiview.Condition(warncode.ShareTransient, phrase.Of(pool), hint.List{a.svc.View.KeepHint(b)},
-				"container subvolumes such as %s are not replicated. Use the container tool to delete those that you do not need.", name))
+		if b.Reason != placement.Transient || hasNote[pool] || !hasShare(shares, pool, name) {
+			continue
 		}
+		hasNote[pool] = true
+		notes = append(notes, apiview.Condition(warncode.ShareTransient, phrase.Of(pool), hint.List{a.svc.View.KeepHint(b)},
+			"container subvolumes such as %s are not replicated. Use the container tool to delete those that you do not need.", name))
 	}
 	return notes
-}
-
-// withoutNestedByProducts returns shares without the nested subvolumes that have notes of their own.
-func (a *API) withoutNestedByProducts(shares []control.Share) []control.Share {
-	type name struct{ pool, share string }
-	noted := map[name]bool{}
-	for _, b := range a.svc.Policies.ByProducts() {
-		for _, s := range append([]placement.Share{b.Share}, b.Nested...) {
-			noted[name{s.PoolName, s.Name}] = true
-		}
-	}
-	for _, s := range a.svc.Policies.Unwanted() { // the owner has excluded it, or it has a note of its own
-		noted[name{s.Share.PoolName, s.Share.Name}] = true
-	}
-	shares = slices.Clone(shares)
-	for i, s := range shares {
-		shares[i].Nested = seq.Filter(s.Nested, func(path string) bool {
-			return !model.IsTransient(s.Name+"/"+path) && !noted[name{s.Pool, s.Name + "/" + path}]
-		})
-	}
-	return shares
 }

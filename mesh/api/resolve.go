@@ -21,6 +21,7 @@ import (
 	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/commands/tasks"
+	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
@@ -152,6 +153,14 @@ func requireBtrfs(pool string) error {
 	return nil
 }
 
+func (a *API) isListed(ctx context.Context, pool, share string) bool {
+	return hasShare(a.sharesWith(ctx, nil), pool, share)
+}
+
+func hasShare(shares []control.Share, pool, name string) bool {
+	return slices.ContainsFunc(shares, func(s control.Share) bool { return s.Pool == pool && s.Name == name })
+}
+
 // FindShare finds a share by name, by path, or as POOL:NAME if the name is ambiguous. It does not
 // keep the returned pool open.
 func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.Share, error) {
@@ -170,6 +179,7 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 		for _, name := range slices.Compact([]string{given, strings.TrimPrefix(given, p.Name+":")}) { // a name may have a colon
 			s, err := p.Share(ctx, name)
 			switch {
+			case err == nil && s.Top && name == given && !a.isListed(ctx, p.Name, name): // every pool has a top
 			case err == nil && p.Name+":"+name == given:
 				found, share, names = append(found, p), s, append(names, s.Path)
 			case err == nil:

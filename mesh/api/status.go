@@ -183,12 +183,10 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if err != nil {
 		return st, err
 	}
-	leftOut := warning.LeftOut(a.withoutNestedByProducts(shares), st.Send)
-	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.withheldNotes(),
-		a.frozenNotes(ctx), a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), returned,
+	st.Warnings = slices.Concat(checked.Conditions, untrusted, a.transientNotes(shares), a.withheldNotes(),
+		a.firstStepNotes(st, len(policies) > 0), foreignVaultNotes(st.FoundVaults), returned,
 		removed, a.leftVaultNotes(ctx, append(offered, st.FoundVaults...)), a.doubledVaultNotes(policies, tasks))
 	for _, p := range here { // some conditions are detected only by reading the pool
-		st.Warnings = append(st.Warnings, a.folderNotes(ctx, p, st.Send, len(policies) > 0)...)
 		isNew := func(c control.Condition) bool {
 			return !slices.ContainsFunc(checked.Conditions, func(w control.Condition) bool {
 				return warning.SameCondition(w, c)

@@ -47,12 +47,7 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	if run := cmp.Or(shown.Progress, shown.Last); run != nil {
 		shown.Streams = run.Streams()
 	}
-	all, err := a.Tasks(ctx, control.TasksRequest{})
-	its := seq.Filter(a.sharesWith(ctx, nil), func(s control.Share) bool {
-		return s.Pool == shown.Pool && s.Name == shown.Share
-	})
-	shown.Warnings = warning.LeftOut(a.withoutNestedByProducts(its), append([]control.Task{shown}, all...))
-	return shown, err
+	return shown, nil
 }
 
 // EditTask changes the settings of a task.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -40,12 +41,49 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
+	isRecursive := (req.Recursive == nil || *req.Recursive) && !req.LocalOnly && ends.From.IsZero()
+	ends.Adjust = func(t *state.Task) { t.Recursive = isRecursive }
 	change, err := a.addTask(ctx, req, ends)
+	if err == nil && isRecursive && !req.DryRun && len(ends.Share.Nested) > 0 {
+		change, err = a.withParts(ctx, change, ends.Share)
+	}
 	if err != nil {
 		return control.TaskChange{}, err
 	}
 	change.Caveats = append(bound, change.Caveats...)
 	return a.withPlaced(change, placed, ends.Target.Name), nil
+}
+
+// withParts adds the tasks for the nested subvolumes of a new task's share. Its warning then names only those that got none.
+func (a *API) withParts(ctx context.Context, change control.TaskChange, share btrfs.Share) (control.TaskChange, error) {
+	if err := a.svc.Policies.Reconcile(ctx); err != nil {
+		return control.TaskChange{}, err
+	}
+	all, err := state.Read(a.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	i := slices.IndexFunc(all, func(t state.Task) bool { return t.Name == change.Task.Name })
+	if i < 0 {
+		return change, nil
+	}
+	var omitted []string
+	for _, rel := range share.Nested {
+		isOfPart := func(t state.Task) bool {
+			return t.Enabled && t.Pool == all[i].Pool && t.Share == share.Name+"/"+rel && t.Place() == all[i].Place()
+		}
+		if n := slices.IndexFunc(all, isOfPart); n >= 0 {
+			change.Nested = append(change.Nested, a.svc.View.Task(all[n]))
+		} else {
+			omitted = append(omitted, rel)
+		}
+	}
+	aboutAll := phrase.Of(btrfs.NestedWarning(share.Nested))
+	change.Warnings = slices.DeleteFunc(change.Warnings, func(w phrase.Text) bool { return w == aboutAll })
+	if len(omitted) > 0 {
+		change.Warnings = append(change.Warnings, phrase.Of(btrfs.NestedWarning(omitted)))
+	}
+	return change, nil
 }
 
 // resolveEnds finds the share and the target of a new task.

@@ -29,6 +29,7 @@ type newTask struct {
 func (n *newTask) request(dry control.Dry) control.AddTask {
 	req := n.AddTask
 	req.TaskSettings = n.settings.patch.Apply(task.Settings{EverySeconds: n.settings.current.EverySeconds})
+	req.Recursive = new(n.recursive)
 	req.NoVerify, req.Dry = n.settings.patch.DisablesVerify(), dry
 	return req
 }
@@ -52,6 +53,7 @@ func (s *Server) addTask(r *http.Request) (*form.Form, error) {
 		return model.IsVault(pool)
 	})
 	nested := form.Checkbox("recursive", "Include nested subvolumes", &n.recursive)
+	nested.Value = "yes"
 	return s.newTaskForm(r.Context(), "Add replication task", n, target, nested)
 }
 
@@ -89,10 +91,6 @@ func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, targ
 }
 
 func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, error) {
-	if n.recursive {
-		change, err := s.API.AddRecursive(ctx, n.request(dryRun))
-		return s.describePolicyChange(change), err
-	}
 	change, err := s.API.AddTask(ctx, n.request(dryRun))
 	if err != nil {
 		return nil, err
@@ -105,10 +103,6 @@ func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, e
 }
 
 func (s *Server) createTask(ctx context.Context, n *newTask) (form.Outcome, error) {
-	if n.recursive {
-		change, err := s.API.AddRecursive(ctx, n.request(control.Dry{}))
-		return policyAdded(change), err
-	}
 	change, err := s.API.AddTask(ctx, n.request(control.Dry{}))
 	if err != nil {
 		return form.Outcome{}, err

@@ -63,7 +63,7 @@ func (s *Server) setupProgress(ctx context.Context, st control.Status) (setupPro
 		return setupProgress{}, err
 	}
 	facts := setupFacts{
-		locale: s.locale(), status: st, folders: s.API.PlainFolders(st), vaults: vaults,
+		locale: s.locale(), status: st, vaults: vaults,
 		channels: alerts.Channels, restored: restored, skipped: stored.SetupSkipped,
 	}
 	return setupProgress{Steps: facts.steps(), HasCopy: facts.hasCopy()}, nil

@@ -4,13 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
 )
-
-// maxListedFolders limits the folders that the set-up shows at once. Converted ones make room for the others.
-const maxListedFolders = 20
 
 // data is the first step, which shows what there is to protect.
 func (f setupFacts) data() setupStep {
@@ -26,14 +24,11 @@ func (f setupFacts) data() setupStep {
 	if len(shares) > 0 {
 		sentences = append(sentences, "Found "+f.Count(int64(len(shares)), "share")+": "+someNames(shares)+".")
 	}
-	switch {
-	case len(f.folders) > 0:
-		sentences = append(sentences, "Found "+f.Count(int64(len(f.folders)), "plain folder")+".",
-			"A folder gets no copy until you turn it into a share. It keeps its path and its files.")
-		step.Folders = f.folders[:min(len(f.folders), maxListedFolders)]
-	case f.hasShares():
-		step.State = stepDone
-	default:
+	if slices.Contains(shares, btrfs.TopName) {
+		sentences = append(sentences, btrfs.TopName+" has the files and plain folders at the top of a pool.")
+	}
+	step.State = stepDone
+	if !f.hasShares() {
 		step.State = stepNotNeeded
 		sentences = append(sentences, "The pools have no shares or folders. This appliance can hold the copies of another one.")
 	}
@@ -67,8 +62,7 @@ func (f setupFacts) hasShares() bool {
 
 // onlyHoldsCopies reports whether this appliance has no data to protect, and is there for another one.
 func (f setupFacts) onlyHoldsCopies() bool {
-	wantsFolders := len(f.folders) > 0 && !slices.Contains(f.skipped, string(dataStep))
-	return !f.hasShares() && !wantsFolders && len(f.others()) > 0
+	return !f.hasShares() && len(f.others()) > 0
 }
 
 // hasCopy reports whether a share of this appliance, or one that it receives, has an intact copy.

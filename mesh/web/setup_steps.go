@@ -53,8 +53,7 @@ type setupStep struct {
 	Title, Icon string
 	State       stepState
 	Text        string
-	Problem     string   // may be empty
-	Folders     []string // the paths of plain folders, which the step offers to convert
+	Problem     string // may be empty
 	Actions     []stepAction
 	IsCurrent   bool // the first open step that needs the owner
 }
@@ -72,7 +71,6 @@ type stepAction struct {
 type setupFacts struct {
 	locale
 	status   control.Status
-	folders  []string // paths
 	vaults   []control.Vault
 	channels []control.AlertChannel
 	restored fileapi.RestoreTest

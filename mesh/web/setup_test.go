@@ -13,7 +13,6 @@ func TestSetupSteps(t *testing.T) {
 	type change func(*setupFacts)
 	var (
 		share  change = func(f *setupFacts) { f.status.Verdict.WithoutTask = []string{"tank:photos"} }
-		folder change = func(f *setupFacts) { f.folders = []string{"/tank/music"} }
 		noPool change = func(f *setupFacts) { f.status.Pools = nil }
 		paired change = func(f *setupFacts) { f.status.Appliances = []control.Appliance{{Name: "nas-b"}} }
 		grants change = func(f *setupFacts) {
@@ -35,8 +34,6 @@ func TestSetupSteps(t *testing.T) {
 		"new":                         {[]change{share}, "[Done *To do Waiting Waiting To do Waiting]"},
 		"no pool":                     {[]change{noPool}, "[*To do To do Waiting Waiting To do Waiting]"},
 		"no data":                     {nil, "[Not needed *To do Waiting Waiting To do Waiting]"},
-		"only folders":                {[]change{folder, paired, granted}, "[*To do Done Done Waiting To do Waiting]"},
-		"a share and a folder":        {[]change{share, folder, paired, granted}, "[*To do Done Done To do To do Waiting]"},
 		"only the first copy remains": {[]change{paired, granted, task, skip("alert", "restore")}, "[Done Done Done *Waiting Skipped Skipped]"},
 		"only receives":               {[]change{paired}, "[Not needed Done *To do Not needed To do Not needed]"},
 		"receives, with a pool":       {[]change{paired, grants}, "[Not needed Done Done Not needed *To do Not needed]"},

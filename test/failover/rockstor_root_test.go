@@ -343,7 +343,7 @@ func rockstorWithParts(t *testing.T, parts ...string) (a *lab.Appliance, targets
 	for _, target := range targets {
 		target.Start()
 		lab.Pair(a, target)
-		a.Must("task", "add", "photos", "--recursive", "--to", target.Name, "--every", "1h")
+		a.Must("policy", "add", "photos-"+target.Name, "--share", "photos", "--to", target.Name, "--every", "1h")
 		a.Must("sync")
 		a.Stamp(target.Name, parts...)
 	}

@@ -99,24 +99,11 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 		},
 		{kind: "swap space", name: "@swap", script: "new @swap", undo: "drop @swap", want: named},
 		{kind: "name that is not UTF-8", name: "caf", script: `new "$(printf 'caf\351')"`, undo: "drop caf*", want: named},
-		{kind: "read-only", name: "y2017", script: "new y2017; freeze y2017", undo: "drop y2017", want: named},
-		{kind: "read-only and hidden", name: ".y2018", script: "new .y2018; freeze .y2018", undo: "drop .y2018", want: named},
-		{kind: "read-only in a folder", name: "y2019", script: "new old/y2019; freeze old/y2019", undo: "drop old/y2019; rmdir old", want: named},
-		{kind: "read-only in a share", name: "y2020", script: "new photos/y2020; freeze photos/y2020", undo: "drop photos/y2020", want: named},
-		{
-			kind: "last snapshot of a deleted subvolume", name: "y2021",
-			script: "new .snapshots/x; snap -r .snapshots/x y2021; drop .snapshots/x", undo: "drop y2021", want: named,
-		},
-		{
-			kind: "received", name: "y2022", undo: "drop y2022", want: named,
-			script: "new .snapshots/y2022; freeze .snapshots/y2022; btrfs send .snapshots/y2022 | btrfs receive .; drop .snapshots/y2022",
-		},
 		{
 			kind: "changed snapshot of another tool", name: "trial", undo: "drop .snapshots/trial", want: named,
 			script: "snap photos .snapshots/trial; sync -f .; echo work > .snapshots/trial/new",
 		},
 		{kind: "original among snapshots", name: "stray", script: "new .snapshots/stray", undo: "drop .snapshots/stray", want: named},
-		{kind: "hidden folder", name: ".private", script: "mkdir .private; echo own > .private/file", undo: "rm -r .private", want: named},
 
 		{kind: "unchanged snapshot of another tool", name: "hourly1", script: "snap photos .snapshots/hourly1", want: silent},
 		{kind: "read-only snapshot", name: "daily1", script: "mkdir btrbk; snap -r photos btrbk/daily1", want: silent},
@@ -127,6 +114,19 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 		{kind: "in a share", name: "photos/2026/raw", script: "new photos/2026/raw", want: copied},
 		{kind: "hidden", name: ".mail", script: "new .mail", want: copied},
 		{kind: "writable snapshot", name: "clone", script: "snap media/films clone", want: copied},
+		{kind: "read-only", name: "y2017", script: "new y2017; freeze y2017", want: copied},
+		{kind: "read-only and hidden", name: ".y2018", script: "new .y2018; freeze .y2018", want: copied},
+		{kind: "read-only in a folder", name: "old/y2019", script: "new old/y2019; freeze old/y2019", want: copied},
+		{kind: "read-only in a share", name: "photos/y2020", script: "new photos/y2020; freeze photos/y2020", want: copied},
+		{
+			kind: "last snapshot of a deleted subvolume", name: "y2021",
+			script: "new .snapshots/x; snap -r .snapshots/x y2021; drop .snapshots/x", want: copied,
+		},
+		{
+			kind: "received", name: "y2022", want: copied,
+			script: "new .snapshots/y2022; freeze .snapshots/y2022; btrfs send .snapshots/y2022 | btrfs receive .; drop .snapshots/y2022",
+		},
+		{kind: "file at the top", name: "_top", script: "echo own > file", want: copied},
 	} {
 		t.Log(c.kind)
 		if c.command != nil {
@@ -193,35 +193,8 @@ func TestPolicyForAllShares_NamesTheSystemAndCopiesAPromotedShare(t *testing.T) 
 	wantNamed(t, a, report, "in no share", false, "--to", "nas-b:tank")
 }
 
-const codeByProductChanged = "share.by_product_changed"
-
-// wantUnsaved checks whether status warns of files in a by-product, and that it then offers no deletion.
-func wantUnsaved(t *testing.T, a *lab.Appliance, want bool) (hints []string) {
-	t.Helper()
-	status, _ := a.Overview()
-	i := slices.IndexFunc(status.Value.Warnings, func(c control.Condition) bool { return c.Code == codeByProductChanged })
-	text, _, exit := a.Run("status", "--check")
-	if (i >= 0) != want || (exit != 0) != want {
-		t.Fatalf("warning: %t, exit code %d, want a warning: %t\n%s", i >= 0, exit, want, text)
-	}
-	if !want {
-		return nil
-	}
-	if strings.Contains(outputOf(a, "status", "--json"), "subvolume delete") {
-		t.Error("status offers to delete the only copy of a file")
-	}
-	return status.Value.Warnings[i].Hints.Strings()
-}
-
-func pasteHint(a *lab.Appliance, hint string) {
-	a.T.Helper()
-	_, command, _ := strings.Cut(hint, "sudo btrmesh ")
-	command, _, _ = strings.Cut(command, "  #")
-	a.Must(strings.Fields(command)...)
-}
-
 //test:full
-func TestByProduct_WarnsOncePeopleWorkInIt(t *testing.T) {
+func TestByProduct_IsCopiedOncePeopleWorkInIt(t *testing.T) {
 	t.Parallel()
 	restore := func(a *lab.Appliance) { a.Must("restore", "photos", "--as", "kept") }
 	retireOriginal := func(a *lab.Appliance) {
@@ -253,18 +226,13 @@ func TestByProduct_WarnsOncePeopleWorkInIt(t *testing.T) {
 			c.leave(a)
 			a.Must("protect")
 			a.InPool("cat kept/one")
-			wantUnsaved(t, a, false)
+			wantTaskFor(a, "kept", false)
 
 			a.InPool(c.work)
-			hints := wantUnsaved(t, a, true)
-			wantNamed(t, a, reporter(t, a), "kept has files of its own", true)
-			pasteHint(a, hints[1])
-			wantUnsaved(t, a, false)
+			wantTaskFor(a, "kept", true)
 
 			a.InPool("echo later > kept/later")
-			pasteHint(a, wantUnsaved(t, a, true)[0])
 			a.Must("sync")
-			wantUnsaved(t, a, false)
 			if got := lab.ReadText(t, b.Newest("nas-a", "kept")+"/later"); got != "later\n" {
 				t.Errorf("the copy has %q", got)
 			}
@@ -273,31 +241,22 @@ func TestByProduct_WarnsOncePeopleWorkInIt(t *testing.T) {
 }
 
 //test:full
-func TestByProduct_ExclusionEndsTheWarningForGood(t *testing.T) {
+func TestByProduct_StaysExcluded(t *testing.T) {
 	t.Parallel()
 	a, _, _ := lab.TwoPaired(t)
 	a.Must("protect")
 	a.Must("sync")
 	a.Must("restore", "photos", "--as", "trial")
-	a.Must("protect")
+	a.Must("protect", "--exclude", "trial")
 	a.InPool("echo work > trial/file")
-	pasteHint(a, wantUnsaved(t, a, true)[2])
-	a.InPool("echo more > trial/other")
-	wantUnsaved(t, a, false)
+	wantTaskFor(a, "trial", false)
 }
 
-//test:full
-func TestFolderNote_HintsOnlyAConversionThatWorks(t *testing.T) {
-	t.Parallel()
-	a, _, _ := lab.TwoPaired(t)
-	a.InPool(shellHelpers + "new images/vm; echo loose > images/disk.raw")
+// wantTaskFor applies the policies, and checks whether a share then has a task.
+func wantTaskFor(a *lab.Appliance, share string, want bool) {
+	a.T.Helper()
 	a.Must("protect")
-	note := a.AwaitWarning("pool.folders")
-	if !strings.Contains(note.Text.String(), `contains the subvolume "vm"`) ||
-		strings.Contains(strings.Join(note.Hints.Strings(), "\n"), "share convert") {
-		t.Errorf("got %+v", note)
+	if got := slices.ContainsFunc(lab.Items[control.Task](a, "task", "list"), func(t control.Task) bool { return t.Share == share }); got != want {
+		a.T.Fatalf("%s has a task: %t, want %t", share, got, want)
 	}
-	a.InPool("mkdir scans; echo page > scans/one")
-	pasteHint(a, a.AwaitWarning("pool.folders").Hints[0].String())
-	a.InPool("btrfs subvolume show scans")
 }

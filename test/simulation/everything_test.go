@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/test/support/testtier"
@@ -19,7 +20,7 @@ import (
 var everythingSeeds = flag.Uint64("owner.everything-seeds", testtier.Choose[uint64](10, 300), "number of simulations of lost disks")
 
 const (
-	poolTop        = "_top"
+	poolTop        = btrfs.TopName
 	hoardingRounds = 2
 	// defaultPatience is long enough for the policies to see a new subvolume, and for a scheduled run of each task.
 	defaultPatience = 12 * time.Minute

@@ -107,8 +107,8 @@ func (t Tree) StaysOpen(ctx context.Context, h Handle) (bool, error) {
 }
 
 // FindOpenFile returns the inode number of a file that stays open for writing, or 0. The cost grows with the number
-// of files. It calls count after each.
-func (t Tree) FindOpenFile(ctx context.Context, count func()) (uint64, error) {
+// of files. It calls count after each, and passes over those that isSkipped accepts.
+func (t Tree) FindOpenFile(ctx context.Context, isSkipped func(number uint64) (bool, error), count func()) (uint64, error) {
 	for it, err := range Search(t.Root, t.ID, Key{ID: RootInode}, Key{ID: LastFreeID}) {
 		if err != nil {
 			return 0, err
@@ -119,6 +119,13 @@ func (t Tree) FindOpenFile(ctx context.Context, count func()) (uint64, error) {
 		}
 		if ctx.Err() != nil {
 			return 0, context.Cause(ctx)
+		}
+		skip, err := isSkipped(file.Number)
+		if err != nil {
+			return 0, err
+		}
+		if skip {
+			continue
 		}
 		isOpen, err := t.StaysOpen(ctx, file.Handle())
 		if err != nil {

@@ -259,7 +259,6 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, VaultJobs: s.VaultJobs,
 		Gateways: a.Gateways, Hosting: s.Hosting, RequestRun: s.Source.RequestRun, Withheld: s.Policies.Withheld,
-		ByProducts:  s.Policies.ByProducts,
 		Conversions: s.Conversions,
 	})
 	s.Rollbacks = rollback.New(rollback.Deps{

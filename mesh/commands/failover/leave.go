@@ -83,7 +83,7 @@ func (svc *Service) leaveTree(ctx context.Context, tree []sharetree.Link, change
 		}
 	}
 	change.Path = members[0].Share.Path
-	change.Unchanged = tree[0].HasStoodDown() && members[0].Share.ReadOnly
+	change.Unchanged = tree[0].HasStoodDown() && members[0].Share.IsFrozen()
 	switch {
 	case change.Unchanged:
 	case !dry:

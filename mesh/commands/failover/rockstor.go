@@ -98,9 +98,12 @@ func (svc *Service) checkThaw(ctx context.Context, pool *pools.Pool, s btrfs.Sha
 }
 
 // standInName returns the name that the share of o gets in a takeover. A data pool has no "@", so @/home becomes @home
-// on every system.
+// on every system. The top of a pool becomes an ordinary share, because this pool has a top of its own.
 func (t *takingOver) standInName(ctx context.Context, o *restore.Order) (string, []finding.Notice, error) {
 	wanted := o.As
+	if wanted == btrfs.TopName {
+		wanted = "top-of-" + t.req.Source.Name
+	}
 	if rest, isOfSystemDisk := strings.CutPrefix(wanted, restore.SystemPrefix); isOfSystemDisk && restore.CheckParent(o.Pool, wanted) != nil {
 		wanted = "@" + strings.ReplaceAll(rest, "/", "-")
 	}

@@ -57,7 +57,7 @@ func (svc *Service) Unwanted() []placement.Skipped {
 // publish makes the result of a reconciliation known to status and to other members.
 func (svc *Service) publish(r records, result placement.Result) {
 	skipped := unwanted(r, result)
-	intent := inventory.Intent{Goals: svc.goals(result), ByProducts: unexcluded(byProducts(r, skipped, nil), result.Skipped)}
+	intent := inventory.Intent{Goals: svc.goals(result)}
 	for _, s := range skipped {
 		// A copy at the top of a pool is no part of a share, and health must notice if it displaces one.
 		isCopyAtTop := s.Reason.IsByProduct() && s.Reason != placement.Transient && s.Share.Parent.IsZero()
@@ -131,27 +131,6 @@ func byProducts(r records, skipped []placement.Skipped, earlier []ByProduct) []B
 				firstSeen: cmp.Or(firstSeen[s.Share.UUID], time.Now()),
 			})
 		}
-	}
-	return list
-}
-
-// unexcluded returns the restored and replaced subvolumes in all that no policy excludes. People may start to work in them.
-func unexcluded(all []ByProduct, skipped []placement.Skipped) (list []inventory.ByProduct) {
-	isExcluded := map[btrfs.UUID]bool{}
-	for _, s := range skipped {
-		isExcluded[s.Share.UUID] = isExcluded[s.Share.UUID] || s.Reason == placement.Excluded
-	}
-	for _, b := range all {
-		if b.Reason == placement.Transient || isExcluded[b.Share.UUID] {
-			continue
-		}
-		watched := inventory.ByProduct{Pool: b.Share.Pool, Subvolume: b.Share.UUID}
-		for _, part := range b.Nested {
-			if isExcluded[part.UUID] {
-				watched.Excluded = append(watched.Excluded, part.UUID)
-			}
-		}
-		list = append(list, watched)
 	}
 	return list
 }

@@ -45,6 +45,8 @@ type localShare struct {
 	live     bool        // a rollback made it, or it was promoted, even if that replica has been deleted since
 	hasKeys  bool
 	isState  bool
+
+	hasOwnFiles bool // see placement.Share
 }
 
 // observe gathers everything but sizes and free space, which need the disks and the network. It gives the policies in r
@@ -68,7 +70,6 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 			s.OnReplacement = isReplacement
 			o.Shares = append(o.Shares, s)
 		}
-		o.ReadOnly = append(o.ReadOnly, contents.describeReadOnly()...)
 		for share, deleted := range contents.deleted {
 			if deleted {
 				o.MovedAway = append(o.MovedAway, share)
@@ -163,7 +164,8 @@ func (svc *Service) observeTask(t state.Task, role state.Role, inv *inventory.In
 	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
 	observed := placement.Task{
 		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,
-		Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "", MayBeAway: time.Duration(t.AwaySeconds) * time.Second,
+		Recursive: t.Recursive,
+		Phase:     lifecycle.PhaseOf(t), Stored: t.LastCommitted != "", MayBeAway: time.Duration(t.AwaySeconds) * time.Second,
 		Confirmed: counts && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
 	}
 	if role == shares.Copy && observed.Phase == task.Disabled { // the next takeover resumes it

@@ -29,12 +29,11 @@ const maxPoolReads = 3
 
 // poolContents is a consistent view of the shares and tasks of one pool.
 type poolContents struct {
-	pool     *pools.Pool
-	shares   []localShare
-	readOnly []btrfs.Share // nested in shares
-	outline  sharetree.PoolOutline[localShare]
-	tasks    []boundTask
-	deleted  map[btrfs.UUID]bool // shares that have moved to another appliance and no longer exist
+	pool    *pools.Pool
+	shares  []localShare
+	outline sharetree.PoolOutline[localShare]
+	tasks   []boundTask
+	deleted map[btrfs.UUID]bool // shares that have moved to another appliance and no longer exist
 }
 
 // boundTask is a task that replicates a share, as its next run will leave it.
@@ -128,6 +127,12 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 		}
 	}
 	c := poolContents{pool: pool, tasks: bound, deleted: map[btrfs.UUID]bool{}}
+	archives, err := archivesIn(ctx, pool, listed, bound)
+	if err != nil {
+		return poolContents{}, fmt.Errorf("list read-only subvolumes: %w", err)
+	}
+	listed = slices.Concat(listed, archives)
+	slices.SortFunc(listed, func(a, b btrfs.Share) int { return cmp.Compare(a.Name, b.Name) })
 	for _, s := range listed {
 		if recovering[s.Name] {
 			continue
@@ -152,18 +157,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, listed []b
 		}
 	}
 	c.outline = sharetree.InPool(c.shares, func(s localShare) string { return s.Name })
-	for _, s := range c.shares {
-		for _, nested := range s.Nested {
-			name := s.Name + "/" + nested
-			if writable := len(c.outline.At(name).Items) > 0; writable || c.parentOf(name) != s.UUID {
-				continue
-			}
-			if found, err := pool.Share(ctx, name); err == nil && found.ReadOnly { // any other stays a required part
-				c.readOnly = append(c.readOnly, found)
-			}
-		}
-	}
-	return c, nil
+	return c, svc.markOwnFiles(ctx, c)
 }
 
 // parentOf returns the innermost share that contains name, or zero.
@@ -176,14 +170,6 @@ func (c poolContents) parentOf(name string) btrfs.UUID {
 
 func (c poolContents) describe(s btrfs.Share) placement.Share {
 	return placement.Share{UUID: s.UUID, Parent: c.parentOf(s.Name), Pool: c.pool.UUID, Name: s.Name, PoolName: c.pool.Name, Path: s.Path}
-}
-
-func (c poolContents) describeReadOnly() []placement.Share {
-	var list []placement.Share
-	for _, s := range c.readOnly {
-		list = append(list, c.describe(s))
-	}
-	return list
 }
 
 func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.View) []placement.Share {
@@ -203,7 +189,7 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		share.Swap = holdsAny(s.Share, swaps)
 		for _, vault := range seq.Filter(places, func(v pools.View) bool { return v.StoredOn == share.Pool }) {
 			share.VaultsBeside = append(share.VaultsBeside, vault.Name)
-			if share.Path != "" && nesting.Contains(share.Path, vault.Path) {
+			if c.wouldCopy(s.Share, vault.Path) {
 				share.VaultsInside = append(share.VaultsInside, vault.Name)
 			}
 		}
@@ -211,6 +197,10 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		share.RockstorReplica = s.RockstorReplica && !c.hasTaskFor(s.Name) // Rockstor keeps replacing the subvolume
 		share.HasKeys = s.hasKeys
 		share.IsState = s.isState
+		share.HasOwnFiles = s.hasOwnFiles
+		for _, t := range seq.Filter(h.archived[s.UUID], func(t state.Task) bool { return t.Policy == "" }) {
+			share.ArchivedFor = append(share.ArchivedFor, t.Place())
+		}
 		share.ByProduct = h.byProduct(s)
 		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]
@@ -226,6 +216,16 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		list = append(list, share)
 	}
 	return list
+}
+
+// wouldCopy reports whether the snapshots of s would have the vault in a directory.
+func (c poolContents) wouldCopy(s btrfs.Share, vault string) bool {
+	if s.Path == "" || !nesting.Contains(s.Path, vault) {
+		return false
+	}
+	rel := strings.TrimPrefix(vault, s.Path+"/")
+	isTrimmed := !strings.Contains(rel, "/") || !c.parentOf(rel).IsZero()
+	return !s.Top || !isTrimmed
 }
 
 func (c poolContents) hasTaskFor(name string) bool {

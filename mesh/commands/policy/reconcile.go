@@ -33,7 +33,8 @@ func (svc *Service) Reconcile(ctx context.Context) error {
 	}
 	isDraining := slices.ContainsFunc(r.peers, func(p state.Peer) bool { return p.Draining })
 	hasReplacement := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Phase != task.Archived && !t.Replaces.IsZero() })
-	if len(r.policies) == 0 && !isDraining && !hasReplacement {
+	hasRecursive := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Enabled && t.Recursive })
+	if len(r.policies) == 0 && !isDraining && !hasReplacement && !hasRecursive {
 		svc.publish(r, placement.Result{})
 		return nil
 	}
@@ -117,8 +118,8 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 		}
 		return svc.Tasks.Place(ctx, batch, tasks.Placement{
 			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
-			Settings: settings,
-			Policy:   c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
+			Settings: settings, Recursive: slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like && t.Recursive }),
+			Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})
 	case placement.Archive:
 		_, err := svc.Tasks.Archive(ctx, c.Task.Name, false)
@@ -142,6 +143,9 @@ func (r records) settingsFor(c placement.Change, o *observation) (effective.Sett
 	fresh := r.swappedSettings(added, effective.New(p.Settings, r.places[added.Place()]))
 	if i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like }); i >= 0 {
 		drained := r.settingsOf(r.tasks[i]).Under(fresh.Policy, fresh.Place)
+		if c.Task.Replaces.IsZero() { // a part goes to the same place
+			return drained, nil
+		}
 		return drained.Choose(task.KeyAway, task.Settings{}), nil // that applied to the drained disk
 	}
 	isAround := func(t state.Task) bool { // the parts of a share make one copy

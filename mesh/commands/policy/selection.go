@@ -92,7 +92,7 @@ func selectsAll(p state.Policy) bool { return len(p.Shares) == 0 }
 func (svc *Service) canExclude(ctx context.Context, r records, entry string) bool {
 	name, isExact := placement.NameIn(entry)
 	isListed := slices.ContainsFunc(r.observed.policies, func(p state.Policy) bool { return slices.Contains(p.Exclude, entry) })
-	if !isExact || isListed || !mayBeFolder(entry, slices.Concat(r.observed.Shares, r.observed.ReadOnly)) {
+	if !isExact || isListed || !mayBeFolder(entry, r.observed.Shares) {
 		return true
 	}
 	for _, t := range withoutArchived(r.tasks) { // its pool may be unplugged

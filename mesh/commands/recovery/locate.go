@@ -141,6 +141,9 @@ func nameTaken(by btrfs.Share) error {
 }
 
 func makeRoom(namesake btrfs.Share) string {
+	if namesake.Top {
+		return "move the files and plain folders of " + namesake.Path + " away, so that they are recovered in place"
+	}
 	return "rename or delete " + namesake.Path + ", or move its files away so that it is recovered in place"
 }
 

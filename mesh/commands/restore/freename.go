@@ -22,6 +22,10 @@ func (svc *Service) shareExists(ctx context.Context, pool *pools.Pool, name stri
 	if err != nil {
 		return err
 	}
+	if top, err := pool.Share(ctx, name); err == nil && top.Top {
+		return problem.Errorf(problem.CodeShareExists, "%s is the top of pool %s, so a new share needs another name.", name, pool.Name).
+			Hint(hint.Again("--as", FreeName(ctx, pool, names, "top-restored")))
+	}
 	aside := FreeName(ctx, pool, names, name+".old")
 	exists := fail.ShareExists
 	if IsFolder(ctx, pool, name) {

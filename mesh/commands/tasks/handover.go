@@ -287,5 +287,5 @@ func (svc *Service) hasFrozen(ctx context.Context, t state.Task) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("find %s: %w", t.Share, err)
 	}
-	return share.ReadOnly && !isRunning(), nil
+	return share.IsFrozen() && !isRunning(), nil
 }

@@ -27,9 +27,10 @@ type Placement struct {
 	Settings   effective.Settings
 
 	// See state.Task.
-	Policy   string
-	Set      btrfs.UUID
-	Replaces certs.ID
+	Policy    string
+	Set       btrfs.UUID
+	Replaces  certs.ID
+	Recursive bool
 }
 
 // Place adds the task for a placement, or revives an archived one for the same copy.
@@ -82,6 +83,7 @@ func (p Placement) adopt(t *state.Task) {
 	t.Policy = p.Policy
 	t.Set = p.Set
 	t.Replaces = p.Replaces
+	t.Recursive = p.Recursive
 	impose(t, p.Settings, earlier)
 }
 

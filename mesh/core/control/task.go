@@ -139,6 +139,8 @@ type AddTask struct {
 
 	LocalOnly bool `json:"local_only,omitempty"` // keep snapshots on the source, without a target
 	NoVerify  bool `json:"no_verify,omitempty"`  // do not verify on a schedule
+
+	Recursive *bool `json:"recursive,omitempty"` // also copy the nested subvolumes, now and later; nil means true
 }
 
 // UnmarshalJSON decodes a request. An explicit verify_every_seconds of 0 sets NoVerify.

@@ -26,9 +26,18 @@ func (p *Pool) Identify(id uint64) (uuid btrfs.UUID, isDeleted bool, err error) 
 	return readPair(p, func() (btrfs.UUID, bool, error) { return disk.Identify(id) })
 }
 
+// surveyor finds the subvolumes that have data of their own.
+type surveyor interface {
+	NewerFiles(ctx context.Context, share btrfs.Share, than btrfs.Subvolume) (uint64, error)
+	RecordWritten(name string) (btrfs.Subvolume, error)
+	Unlisted(ctx context.Context) ([]btrfs.Unlisted, error)
+}
+
+var _ surveyor = (*btrfs.Pool)(nil)
+
 // NewerFiles calls [btrfs.Pool.NewerFiles].
 func (p *Pool) NewerFiles(ctx context.Context, share btrfs.Share, than btrfs.Subvolume) (uint64, error) {
-	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	disk, ok := p.direct().Shares.(surveyor)
 	if !ok {
 		return 0, errors.ErrUnsupported
 	}
@@ -37,7 +46,7 @@ func (p *Pool) NewerFiles(ctx context.Context, share btrfs.Share, than btrfs.Sub
 
 // RecordWritten calls [btrfs.Pool.RecordWritten].
 func (p *Pool) RecordWritten(name string) (btrfs.Subvolume, error) {
-	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	disk, ok := p.direct().Shares.(surveyor)
 	if !ok {
 		return btrfs.Subvolume{}, errors.ErrUnsupported
 	}
@@ -46,7 +55,7 @@ func (p *Pool) RecordWritten(name string) (btrfs.Subvolume, error) {
 
 // Unlisted calls [btrfs.Pool.Unlisted]. Other kinds of pool have no such subvolumes.
 func (p *Pool) Unlisted(ctx context.Context) ([]btrfs.Unlisted, error) {
-	disk, ok := p.direct().Shares.(*btrfs.Pool)
+	disk, ok := p.direct().Shares.(surveyor)
 	if !ok {
 		return nil, nil
 	}

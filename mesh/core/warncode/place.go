@@ -17,7 +17,6 @@ var (
 	PoolLeftoverProfiles   = declare("pool.leftover_profiles", "a pool has unused chunks of another profile", Note)
 	PoolQuotasInconsistent = declare("pool.quotas_inconsistent", "the btrfs quotas of a pool need a rescan", Note, Degraded)
 	PoolReplicaImported    = declare("pool.replica_imported", "a replica is mounted as a share", Degraded)
-	PoolFolders            = declare("pool.folders", "a pool has plain folders, which cannot be copied", Note)
 	PoolUnprotected        = declare("pool.unprotected", "the shares of a new pool are not copied", Note)
 	DiskOverdue            = declare("disk.overdue", "a disk has been away for longer than allowed", Degraded)
 	DiskAllAway            = declare("disk.all_away", "all disks of a rotation are away", Degraded)

@@ -2,14 +2,12 @@ package warncode
 
 // Codes of the warnings about shares.
 var (
-	ShareByProduct            = declare("share.by_product", "policies skip a subvolume that a restore or a move has left", Note)
 	ShareConversionUnfinished = declare("share.conversion_unfinished", "a folder has not been turned into a share completely", Degraded)
 	ShareHandedOver           = declare("share.handed_over", "the share is read-only after a handover", Note, Degraded)
 	ShareTakenOver            = declare("share.taken_over", "another appliance has taken the share over, and it is still writable here", Note)
 	ShareStillWritable        = declare("share.still_writable", "the share is in use both here and on the appliance that took it over", Degraded)
 	ShareWorkLeft             = declare("share.work_left", "an ended failover has left work that exists nowhere else", Note)
 	ShareHoldsKeys            = declare("share.holds_keys", "the share contains the keys of btrmesh, so only a vault may copy it", Note)
-	ShareLeftOut              = declare("share.left_out", "nested subvolumes have no task", Note)
 	SharePartStranded         = declare("share.part_stranded", "a nested subvolume stayed behind when its share was replaced", Degraded)
 	ShareRockstorReplica      = declare("share.rockstor_replica", "policies skip a share that Rockstor's own replication wrote", Note)
 	ShareSystem               = declare("share.system", "policies skip the subvolumes of the operating system", Note)
@@ -50,5 +48,4 @@ var _ = []string{
 	declare("share.not_mounted", "Rockstor has not mounted the share", Degraded, Note),
 	declare("share.saved_unmounted", "files were saved in the mount point while the share was not mounted", Degraded),
 	declare("share.replaced_changed", "files were saved in the subvolume that the share has replaced", Degraded),
-	declare("share.by_product_changed", "files were saved in a subvolume that policies skip", Degraded),
 }

@@ -27,13 +27,10 @@ const (
 	NotMounted      Kind = "not_mounted"      // Rockstor has not mounted the share; see [Machine.Unmounted]
 	SavedUnmounted  Kind = "saved_unmounted"  // the same, and its mount point has files
 	ReplacedChanged Kind = "replaced_changed" // files were saved in the subvolume that the share has replaced
-
-	// ByProductChanged means that files were saved in a ByProduct. It is both the Share and the Other of the finding.
-	ByProductChanged Kind = "by_product_changed"
 )
 
 // IsAboutMount reports whether a finding of this kind has a Mount.
-func (k Kind) IsAboutMount() bool { return k != ReplacedChanged && k != ByProductChanged }
+func (k Kind) IsAboutMount() bool { return k != ReplacedChanged }
 
 // Code returns the code of the warning about k.
 func (k Kind) Code() string { return "share." + string(k) }
@@ -103,7 +100,7 @@ func (f Finding) Dismissal() state.Alert {
 	case MountInside:
 		d.Subject = path.Join(f.Share.Address(), f.Folder)
 		d.Text = contentOf(f.Mount)
-	case ReplacedChanged, ByProductChanged:
+	case ReplacedChanged:
 		d.Subject = f.Other.Address()
 		d.Text = strconv.FormatUint(f.Files, 10)
 	default:
@@ -118,7 +115,6 @@ type Machine struct {
 	Mounts     mounts.Table
 	Subvolumes map[string]Subvolume // by mount point, for the mounts of pools
 	Shares     []Share
-	ByProducts []ByProduct
 	Rockstor   bool                  // it mounts the shares
 	StateDir   string                // the owner may mount something there to keep the keys out of a share
 	Changed    map[btrfs.UUID]uint64 // by replaced subvolume or visible snapshot, a checksum of the files saved in it since; zero if none
@@ -126,12 +122,6 @@ type Machine struct {
 	BackupDisks []string                   // the mount points that show a pool or vault, and no files without a copy
 	Empty       []string                   // the mount points that are known to show no file
 	Images      map[string]mounts.Location // by mount point, the file behind a loop device
-}
-
-// ByProduct is a restored or replaced subvolume that the policies leave out unasked.
-type ByProduct struct {
-	Share
-	Files uint64 // a checksum of the files saved since in it and its nested subvolumes; zero if none
 }
 
 // NewMachine returns a machine without mounts or shares.
@@ -174,12 +164,6 @@ func Compare(m Machine) (found []Finding) {
 		}
 		if successor, isReplaced := m.Successor(old); isReplaced {
 			found = append(found, Finding{Kind: ReplacedChanged, Share: successor, Other: old, Files: m.Changed[old.UUID]})
-		}
-	}
-	for _, b := range m.ByProducts {
-		isExplained := slices.ContainsFunc(found, func(f Finding) bool { return f.Kind.IsAboutMount() && f.Other.UUID == b.UUID })
-		if b.Files != 0 && !isExplained {
-			found = append(found, Finding{Kind: ByProductChanged, Share: b.Share, Other: b.Share, Files: b.Files})
 		}
 	}
 	return found

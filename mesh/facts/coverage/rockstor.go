@@ -13,7 +13,7 @@ import (
 
 // isServed reports whether s is a copied share that clients expect at Rockstor's mount point for its name.
 func (m Machine) isServed(s Share) bool {
-	isAtTop := path.Base(s.Name) == s.Name && rockstor.CanParse(s.Name)
+	isAtTop := !s.Top && path.Base(s.Name) == s.Name && rockstor.CanParse(s.Name)
 	return m.Rockstor && s.IsCopied && isAtTop && rockstor.Manages(m.Mounts, s.At.Join(".."))
 }
 

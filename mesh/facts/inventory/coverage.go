@@ -73,9 +73,6 @@ func (svc *Service) observeMounts(ctx context.Context, pool *pools.Pool, report 
 	if err != nil {
 		return err
 	}
-	if err := svc.observeByProducts(ctx, pool, report, m); err != nil {
-		return err
-	}
 	if m.Mounts == nil {
 		if m.Mounts, err = mounts.Read(); err != nil {
 			return err

@@ -92,8 +92,6 @@ type Service struct {
 type Intent struct {
 	Goals   []Goal
 	Skipped []btrfs.UUID // shares that are left out on purpose
-
-	ByProducts []ByProduct
 }
 
 // SetIntent sets the Intent for later reports.

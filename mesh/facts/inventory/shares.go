@@ -176,7 +176,7 @@ func (svc *Service) remnant(ctx context.Context, pool *pools.Pool, t state.Task)
 func (svc *Service) inspect(
 	ctx context.Context, pool *pools.Pool, t state.Task, record state.Share, share btrfs.Share, others map[string]btrfs.Share, entry *Task,
 ) {
-	entry.StillWritable = entry.HasStoodDown() && !share.ReadOnly
+	entry.StillWritable = entry.HasStoodDown() && !share.IsFrozen()
 	if entry.Phase == task.Retired || entry.Phase == task.HandedOver {
 		entry.Drift = svc.divergence(ctx, pool, t, share)
 	} else if name := displacer(pool, []string{record.Name, record.Renamed.From, t.Replica()}, share, others); name != "" {

@@ -75,6 +75,8 @@ type Task struct {
 
 	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had
 
+	Recursive bool `json:"recursive,omitempty"` // see state.Task
+
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share
 	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share

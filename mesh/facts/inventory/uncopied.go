@@ -29,7 +29,7 @@ var systemMounts = []string{"/boot", "/efi", "/nix", "/opt", "/swap", "/tmp", "/
 
 // Uncopied lists the data on an appliance that is in no share, as sorted absolute paths.
 type Uncopied struct {
-	Files    []string // at the top of a pool, or beside a vault in it
+	Files    []string // at the top of a pool where that cannot be a share
 	Folders  []string // likewise
 	ReadOnly []string // subvolumes that are no old versions of others
 	Changed  []string // writable subvolumes among the snapshots of another tool
@@ -60,7 +60,7 @@ func (svc *Service) Uncopied(ctx context.Context, stores []string) (Uncopied, er
 		if err := svc.addUnlisted(ctx, v, own, &found); err != nil { // status reports an unreadable pool by itself
 			svc.Log.Debug("subvolumes not listed", "pool", v.Name, "err", err)
 		}
-		if v.Path == "/" {
+		if v.Path == "/" || svc.hasTop(ctx, v) {
 			continue
 		}
 		top, _ := stall.Try(svc.Pools.Mounts.At(v.Path), func() Uncopied { return uncopiedIn(v.Path, stores) })
@@ -83,6 +83,17 @@ func (svc *Service) Uncopied(ctx context.Context, stores []string) (Uncopied, er
 	}
 	slices.Sort(found.Disks)
 	return found, nil
+}
+
+// hasTop reports whether the files at the top of a pool are a share.
+func (svc *Service) hasTop(ctx context.Context, v pools.View) bool {
+	pool, leave, err := svc.Pools.Look(ctx, v)
+	if err != nil {
+		return false
+	}
+	defer leave()
+	share, err := pool.Share(ctx, btrfs.TopName)
+	return err == nil && share.Top
 }
 
 func isWithin(dir, name string) bool {
@@ -184,9 +195,6 @@ func (r Report) accountsFor(pool string, s btrfs.Unlisted) bool {
 	return hasTask || isExcluded || hasFinding || model.IsTransient(s.Name)
 }
 
-// systemEntries are created at the top of a disk without the owner.
-var systemEntries = []string{"lost+found", "System Volume Information", "$RECYCLE.BIN", "aquota.user", "aquota.group", "swapfile"}
-
 // visibleEntries returns the sorted entries that the owner has made in a directory, as far as it can be read. It updates
 // no access time.
 func visibleEntries(name string) []fs.DirEntry {
@@ -198,6 +206,6 @@ func visibleEntries(name string) []fs.DirEntry {
 	entries, _ := dir.ReadDir(-1)
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	return seq.Filter(entries, func(e fs.DirEntry) bool {
-		return !strings.HasPrefix(e.Name(), ".") && !slices.Contains(systemEntries, e.Name())
+		return !strings.HasPrefix(e.Name(), ".") && !slices.Contains(btrfs.SystemEntries, e.Name())
 	})
 }

@@ -13,6 +13,7 @@ import (
 // inside a share that was moved aside, because the share that replaced it lacks those subvolumes.
 func (r *reconciler) findByProducts() {
 	outline := Outline(r.Shares)
+	isInUse := r.sharesWithOwnFiles()
 	abandoned := map[btrfs.UUID]bool{} // moved aside, or inside such a share
 	for _, s := range r.Shares {
 		if slices.ContainsFunc(r.policies, func(p state.Policy) bool { return !p.Disabled && Names(p, s) }) {
@@ -25,6 +26,9 @@ func (r *reconciler) findByProducts() {
 			continue
 		}
 		reason := r.byProductReason(s, r.shares[s.Parent], outline)
+		if isInUse[s.UUID] && (reason == Restored || reason == MovedAside) {
+			reason = NotSkipped
+		}
 		r.byProducts[s.UUID] = reason
 		abandoned[s.UUID] = reason == MovedAside || abandoned[s.Parent]
 	}
@@ -44,4 +48,19 @@ func (r *reconciler) byProductReason(s, parent Share, outline *sharetree.Outline
 		return NotSkipped
 	}
 	return s.ByProduct
+}
+
+// sharesWithOwnFiles returns the shares that have HasOwnFiles and are not excluded, and those around them.
+func (r *reconciler) sharesWithOwnFiles() map[btrfs.UUID]bool {
+	found := map[btrfs.UUID]bool{}
+	for _, s := range r.Shares {
+		excludes := func(p state.Policy) bool { return !p.Disabled && matches(p.Exclude, s) }
+		if !s.HasOwnFiles || slices.ContainsFunc(r.policies, excludes) {
+			continue
+		}
+		for around := s; !around.UUID.IsZero(); around = r.shares[around.Parent] {
+			found[around.UUID] = true
+		}
+	}
+	return found
 }

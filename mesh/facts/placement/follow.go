@@ -19,8 +19,8 @@ const maxRemembered = 1000
 // Follow returns p with the names that its shares and pools have now, and binds its entries to the shares that they name.
 // Afterwards the exclusions can be matched by name alone. It changes nothing when it is repeated.
 func Follow(p state.Policy, w World, tasks []Task) state.Policy {
-	f := follower{World: w, all: slices.Concat(w.Shares, w.ReadOnly), copied: map[btrfs.UUID]bool{}, names: map[btrfs.UUID]string{}}
-	for _, s := range f.all {
+	f := follower{World: w, copied: map[btrfs.UUID]bool{}, names: map[btrfs.UUID]string{}}
+	for _, s := range f.Shares {
 		f.names[s.UUID] = s.Name
 		f.names[s.key()] = s.Name
 	}
@@ -35,9 +35,8 @@ func Follow(p state.Policy, w World, tasks []Task) state.Policy {
 
 type follower struct {
 	World
-	all    []Share
 	copied map[btrfs.UUID]bool   // the subvolumes that have a task of the policy
-	names  map[btrfs.UUID]string // of all, by UUID and by ID
+	names  map[btrfs.UUID]string // of the shares, by UUID and by ID
 }
 
 // followPools updates the pools in the scope of p. Only a disk that the owner has taken into use replaces another.
@@ -152,7 +151,7 @@ func (f follower) entryFor(s Share, earlier string) string {
 		return earlier
 	}
 	_, wasExact := NameIn(earlier)
-	hasNamesake := slices.ContainsFunc(f.all, func(other Share) bool {
+	hasNamesake := slices.ContainsFunc(f.Shares, func(other Share) bool {
 		return other.Pool != s.Pool && matches([]string{Literal(s.Name)}, other)
 	})
 	if wasExact && !s.IsInPoolOf(earlier) && !hasNamesake {
@@ -210,7 +209,7 @@ func (f follower) escapesFrom(bindings []state.Binding) (list []escape) {
 		for _, id := range b.Shares {
 			isBound[id] = true
 		}
-		for _, s := range f.all {
+		for _, s := range f.Shares {
 			isSuccessor := b.Former != "" && s.IsClone && s.Pool == b.Disk && s.IsCalled(b.Former)
 			isMeant := isBound[s.UUID] || isBound[s.ID] || isSuccessor
 			if isMeant && !matches([]string{b.Entry}, s) && utf8.ValidString(s.Name) {
@@ -225,7 +224,7 @@ func (f follower) escapesFrom(bindings []state.Binding) (list []escape) {
 // named now. It reports whether there is any.
 func (f follower) remember(next *entryList, entry string, earlier []state.Binding) (isInUse bool) {
 	_, isExact := NameIn(entry)
-	for _, s := range f.all {
+	for _, s := range f.Shares {
 		if !matches([]string{entry}, s) {
 			continue
 		}
@@ -242,7 +241,7 @@ func (f follower) remember(next *entryList, entry string, earlier []state.Bindin
 			}
 		}
 		hasFormerName := func(s Share) bool { return s.Pool == b.Disk && s.IsCalled(b.Former) }
-		if b.Former != "" && !slices.ContainsFunc(f.all, hasFormerName) {
+		if b.Former != "" && !slices.ContainsFunc(f.Shares, hasFormerName) {
 			next.setFormer(entry, b.Disk, b.Former)
 		}
 	}

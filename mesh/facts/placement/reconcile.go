@@ -66,6 +66,7 @@ func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 			r.apply(p)
 		}
 	}
+	r.includeParts()
 	return r.Result
 }
 

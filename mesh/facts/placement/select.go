@@ -132,15 +132,6 @@ func (r *reconciler) selectShares(p state.Policy) []Goal {
 		outermost[s.UUID] = root
 		goals = append(goals, goal)
 	}
-	for _, s := range r.ReadOnly {
-		switch _, nested := outermost[s.Parent]; {
-		case !nested:
-		case matches(p.Exclude, s):
-			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: Excluded})
-		case model.IsTransient(s.Name):
-			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: Transient})
-		}
-	}
 	return goals
 }
 
@@ -148,7 +139,7 @@ func (r *reconciler) selectShares(p state.Policy) []Goal {
 func (r *reconciler) noteUnmatched(p state.Policy) {
 	for _, pattern := range slices.Concat(p.Shares, p.Exclude) {
 		isMatch := func(s Share) bool { return matches([]string{pattern}, s) }
-		if !slices.ContainsFunc(r.Shares, isMatch) && !slices.ContainsFunc(r.ReadOnly, isMatch) {
+		if !slices.ContainsFunc(r.Shares, isMatch) {
 			r.Unmatched = append(r.Unmatched, Pattern{Policy: p.Name, Text: pattern})
 		}
 	}

@@ -18,8 +18,6 @@ type World struct {
 	Source certs.ID
 	Shares []Share // each after the share that contains it
 	Pools  []LocalPool
-	// ReadOnly lists the read-only subvolumes inside Shares. They cannot be replicated.
-	ReadOnly []Share
 	// MovedAway lists the shares that were handed over and then deleted.
 	MovedAway []btrfs.UUID
 	Holders   []Holder // all members, including the source
@@ -45,7 +43,7 @@ func (w World) AllPools() (pools []state.ProtectedPool) {
 	return pools
 }
 
-// Share is a writable subvolume of the source.
+// Share is a writable subvolume of the source, or a read-only one with data of its own.
 type Share struct {
 	UUID, Parent   btrfs.UUID // Parent is the share that contains it, if any
 	ID             btrfs.UUID // see state.Share; zero if it has had no other than UUID, or has no task
@@ -64,6 +62,10 @@ type Share struct {
 	VaultsBeside, VaultsInside []string
 	// ByProduct is Restored, Promoted or MovedAside if an operation left the share behind.
 	ByProduct SkipReason
+	// HasOwnFiles is set if files were saved in a by-product, or in one of its parts, which nothing else has.
+	HasOwnFiles bool
+	// ArchivedFor lists the places of its archived tasks that no policy has maintained.
+	ArchivedFor []state.PolicyTarget
 	// OnReplacement is set if its disk can still take the place of a missing pool. A task on that disk would prevent it.
 	OnReplacement bool
 	// RockstorReplica is set if Rockstor's replication receives into it, and no task copies a share of its name.
@@ -107,6 +109,7 @@ type Task struct {
 	Target, Replaces certs.ID
 	TargetPool       string
 	Phase            task.Phase
+	Recursive        bool          // see state.Task
 	Stored           bool          // its first copy was committed
 	Confirmed        bool          // the target reports an intact, current copy
 	MayBeAway        time.Duration // for how long its place may be off

@@ -12,14 +12,18 @@ import (
 	"btrmesh/mesh/core/pools"
 )
 
-// HasFiles reports whether a subvolume, or one inside it, has anything but directories.
+// HasFiles reports whether a subvolume, or one inside it, has anything but directories. The top counts only its own files.
 func HasFiles(ctx context.Context, pool *pools.Pool, share btrfs.Share) (bool, error) {
 	root, err := pool.OpenUUID(share.UUID)
 	if err != nil {
 		return false, fmt.Errorf("open %s: %w", share.Name, err)
 	}
 	defer root.Close() //nolint:errcheck // opened for reading
-	hasFile, err := containsFile(ctx, root)
+	search := containsFile
+	if share.Top {
+		search = btrfs.TopHasFiles
+	}
+	hasFile, err := search(ctx, root)
 	if err != nil {
 		return false, fmt.Errorf("read %s: %w", share.Name, err)
 	}

@@ -53,8 +53,6 @@ func FindingText(f coverage.Finding) string {
 		return fmt.Sprintf("%s shows a replica instead of the share %s", at, share)
 	case coverage.SavedUnmounted:
 		return fmt.Sprintf("%s is not mounted at %s: the files there have no copy, and a mount or a restart would hide them", share, at)
-	case coverage.ByProductChanged:
-		return share + " has files of its own, but is not replicated"
 	case coverage.OtherMounted:
 		return fmt.Sprintf("%s shows %s instead of the share %s", at, cmp.Or(shell.Plain(f.Other.Name), "another subvolume"), share)
 	default:

@@ -15,8 +15,7 @@ import (
 
 // uncopiedCodes are those of the notices about data without a copy.
 var uncopiedCodes = []string{
-	warncode.DataUncopied, warncode.PoolFolders, warncode.PoolUnprotected, warncode.ShareByProduct, warncode.ShareHoldsKeys, warncode.ShareLeftOut,
-	warncode.ShareRockstorReplica,
+	warncode.DataUncopied, warncode.PoolUnprotected, warncode.ShareHoldsKeys, warncode.ShareRockstorReplica,
 	warncode.ShareSystem, warncode.ShareTransient,
 }
 

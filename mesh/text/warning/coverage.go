@@ -15,11 +15,7 @@ import (
 func (svc *Service) uncoveredFiles(me state.Appliance, inv *inventory.Inventory) (list []control.Condition) {
 	own, _ := inv.Member(svc.Me)
 	for _, f := range own.Findings {
-		if f.Kind != coverage.ByProductChanged {
-			list = append(list, dismissible(me, apiview.Finding(f)))
-		} else if c, isLeftOut := svc.usedByProduct(f); isLeftOut {
-			list = append(list, dismissible(me, c))
-		}
+		list = append(list, dismissible(me, apiview.Finding(f)))
 	}
 	return list
 }

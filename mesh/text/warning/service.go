@@ -23,7 +23,6 @@ import (
 	"btrmesh/mesh/commands/convert"
 	"btrmesh/mesh/commands/gateways"
 	"btrmesh/mesh/commands/hosting"
-	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
@@ -87,8 +86,7 @@ type Deps struct {
 	RequestRun func(task string, base btrfs.UUID) error
 	VaultJobs  *vaultjobs.Service
 	// Withheld returns the shares that policies leave out without being told to.
-	Withheld   func() []placement.Skipped
-	ByProducts func() []policy.ByProduct
+	Withheld func() []placement.Skipped
 }
 
 // Service watches one appliance. It is safe for concurrent use.

@@ -44,6 +44,7 @@ type Fake struct {
 	assemblies  []*assembly
 	volumes     map[btrfs.UUID]*volume
 	meta        map[string][]byte // files in .btrmesh
+	metaWritten map[string]uint64 // the transaction of each
 }
 
 // volume is a subvolume.
@@ -56,7 +57,7 @@ type volume struct {
 	created    uint64     // transaction
 	generation uint64
 	written    uint64 // the transaction of the last WriteFile
-	frozen     bool // a share that is read-only
+	frozen     bool   // a share that is read-only
 	readOnly   bool
 	sending    int // sends in progress
 	files      files
@@ -75,6 +76,7 @@ func NewSeededFake(label, seed string) *Fake {
 	f := &Fake{
 		label: label, uuids: rand.NewChaCha8(sha256.Sum256([]byte(seed))), total: fakeSize, transaction: 10, lastID: 256,
 		shares: map[string]*volume{}, incoming: map[string]*staging{}, volumes: map[btrfs.UUID]*volume{},
+		metaWritten: map[string]uint64{},
 	}
 	f.uuid = f.newUUID()
 	return f

@@ -26,7 +26,7 @@ func (v *volume) describe() btrfs.Subvolume {
 	}
 	return btrfs.Subvolume{
 		ID: v.id, UUID: v.uuid, ParentUUID: v.parent, ReceivedUUID: v.received,
-		Generation: v.generation, CTransID: changed, ReadOnly: v.readOnly || v.frozen,
+		Generation: v.generation, CTransID: changed, OTransID: v.created, ReadOnly: v.readOnly || v.frozen,
 	}
 }
 

@@ -33,6 +33,7 @@ func (f *Fake) writeMeta(name string, content []byte, needsDataSpace bool) error
 		f.meta = map[string][]byte{}
 	}
 	f.meta[name] = bytes.Clone(content)
+	f.metaWritten[name] = f.transaction
 	return nil
 }
 
@@ -78,3 +79,10 @@ func (f *Fake) WriteRecord(name string, content []byte, _ bool) error {
 
 // RemoveRecord mirrors [btrfs.Pool.RemoveRecord].
 func (f *Fake) RemoveRecord(name string, _ bool) error { return f.RemoveMeta(recordPrefix + name) }
+
+// RecordWritten mirrors [btrfs.Pool.RecordWritten].
+func (f *Fake) RecordWritten(name string) (btrfs.Subvolume, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return btrfs.Subvolume{OTransID: f.metaWritten[recordPrefix+name]}, nil
+}

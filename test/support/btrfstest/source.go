@@ -39,8 +39,12 @@ func (f *Fake) Shares(ctx context.Context) ([]btrfs.Share, error) {
 }
 
 func (f *Fake) shareOf(name string, v *volume) btrfs.Share {
+	at := path.Join(f.Path(), name)
+	if v.id == topID {
+		at = f.Path()
+	}
 	return btrfs.Share{
-		Name: name, Path: path.Join(f.Path(), name), ID: v.id, UUID: v.uuid, MadeFrom: v.parent,
+		Name: name, Path: at, Top: v.id == topID, ID: v.id, UUID: v.uuid, MadeFrom: v.parent,
 		Generation: v.generation, Referenced: -1, ReadOnly: v.frozen, Nested: f.nestedIn(name),
 	}
 }
@@ -78,7 +82,7 @@ func (f *Fake) setFrozen(share btrfs.Share, frozen bool) error {
 	if v == nil {
 		return fail("set read-only flag", share.Name, fs.ErrNotExist)
 	}
-	v.frozen = frozen
+	v.frozen = frozen && v.id != topID
 	return nil
 }
 
@@ -88,7 +92,7 @@ func (f *Fake) Share(ctx context.Context, name string) (btrfs.Share, error) {
 		if inside, ok := strings.CutPrefix(name, f.Path()+"/"); ok {
 			name = inside
 		}
-		if v := f.shares[name]; v != nil {
+		if v := f.shareCalled(name); v != nil {
 			return f.shareOf(name, v), nil
 		}
 		return btrfs.Share{}, fail("open share", path.Join(f.Path(), name), f.noShare(name))

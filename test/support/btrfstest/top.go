@@ -15,7 +15,7 @@ const topID = 5
 // shareCalled returns the subvolume of a share, or nil. The top appears at its first use, and takes no UUID from the seeded
 // sequence. The caller must hold f.mu.
 func (f *Fake) shareCalled(name string) *volume {
-	if name == "_top" && f.shares[name] == nil {
+	if name == btrfs.TopName && f.shares[name] == nil {
 		sum := sha256.Sum256(f.uuid[:])
 		top := &volume{id: topID, uuid: btrfs.UUID(sum[:16]), generation: 1, files: files{}}
 		f.shares[name] = top
@@ -29,7 +29,7 @@ func (f *Fake) isListed(v *volume) bool {
 	if v.id != topID {
 		return !v.frozen
 	}
-	return false // TODO
+	return len(v.files) > 0 || slices.ContainsFunc(f.sources, func(s *btrfs.Snapshot) bool { return s.ShareUUID == v.uuid })
 }
 
 // Unlisted mirrors [btrfs.Pool.Unlisted]. In a Fake, only a read-only subvolume outside the shares is unlisted.

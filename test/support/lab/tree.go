@@ -66,7 +66,7 @@ func NewTreeLab(t *testing.T, appliances int) (l *Lab, a, b *Appliance) {
 	l = NewMesh(t, appliances)
 	a, b = l.Nodes[0], l.Nodes[1]
 	a.MakeShares(Tree...)
-	a.Must("task", "add", "photos", "--recursive", "--to", "nas-b", "--every", "1h", "--keep-target", "2")
+	a.Must("policy", "add", "photos-nas-b", "--share", "tank:photos", "--to", "nas-b", "--every", "1h", "--keep-target", "2")
 	a.RunAll()
 	return l, a, b
 }

@@ -1,6 +1,7 @@
 package meshtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -172,6 +173,7 @@ func (m *Member) Add(share string, to *Member, every int64) string {
 
 func (m *Member) AddWith(req control.AddTask) string {
 	m.T.Helper()
+	req.Recursive = cmp.Or(req.Recursive, new(false)) // the scenarios give each part its own task, or none
 	change, err := m.AddTask(m.Ctx(), req)
 	if err != nil {
 		m.T.Fatalf("add task: %v", err)

@@ -49,6 +49,7 @@ func (s *sim) execAddTask(ctx context.Context, c command) error {
 		s.acceptGrantors(c.on)
 		return errorOf(call(ctx, c.on, control.RoutePolicyForTree, "", req))
 	}
+	req.Recursive = new(false) // the ledger follows the tasks by hand one by one
 	change, err := call(ctx, c.on, control.RouteTaskAdd, "", req)
 	if err != nil {
 		return err
