@@ -21,7 +21,7 @@ func noticeCommand() command {
 			flags: []cli.Flag{flagUndo.define("show the notice again")},
 			help: commandDoc{
 				summary:  "Hide a notice until its text changes",
-				examples: []string{"sudo btrmesh notice dismiss pool.folders tank"},
+				examples: []string{"sudo btrmesh notice dismiss data.uncopied"},
 			},
 		})
 }

@@ -217,7 +217,7 @@ func runPolicyShow(s *session) error {
 			facts = append(facts, control.Fact{Name: "share", Text: phrase.Of(text)})
 		}
 		facts = slices.Concat(facts, s.Exceptions(p), say.Holders(p), say.Shortages(p.Selected), say.Skipped(p))
-		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
+		facts = append(facts, control.Fact{Name: "skipped", Text: "any snapshots of other tools"})
 		first := fmt.Sprintf("%s   %s → %s   %s   %s",
 			p.Name, say.Selection(p), s.Targets(p), say.Schedule(p.TaskSettings), s.policyState(p))
 		return append([]string{first}, factLines(facts)...)

@@ -118,20 +118,12 @@ func playSetUpFromFolders(t *testing.T, checkPage pageCheck) {
 		command(t, "mkdir", filepath.Join(a.pool, folder))
 		a.write(t, folder+"/list.txt", folder)
 	}
-	photos := filepath.Join(a.pool, "Family photos & videos")
 	owner := openBrowser(t, a)
 
 	owner.click("Set up btrmesh")
-	owner.waitForText("Found 2 plain folders")
-	owner.wantStep("protect", "Waiting")
+	owner.waitForText("Found 1 share: _top.")
+	owner.wantStep("data", "Done")
 	checkPage(owner, "setup-folders")
-	owner.click("Turn into a share: " + photos)
-	owner.submit("Convert")
-	owner.waitForText("Found 1 share: Family photos & videos. Found 1 plain folder.")
-	command(t, "btrfs", "subvolume", "show", photos)
-	a.wantFile(t, "Family photos & videos/list.txt", "Family photos & videos")
-
-	owner.submit("Skip: Check your data")
 	owner.wantStep("pair", "Next")
 }
 

@@ -56,7 +56,7 @@ func (d *drill) convertFolders() {
 	d.work()
 	d.syncEverywhere() // a place reviews each snapshot before it accepts the next
 	for _, a := range d.running() {
-		if status := a.execute("status", "--json").stdout; strings.Contains(status, "mass_change") || strings.Contains(status, "pool.folders") {
+		if status := a.execute("status", "--json").stdout; strings.Contains(status, "mass_change") {
 			d.fail(hintsLeadHome, "the conversions have left a warning on %s:\n%s", a.name, a.execute("status", "--verbose").output())
 		}
 	}

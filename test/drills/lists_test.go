@@ -92,6 +92,7 @@ const (
 	newPartAttacked   trouble = "new-part-attacked"
 	setUpRepeated     trouble = "set-up-repeated"
 	falseAlarmFirst   trouble = "false-alarm-first"
+	topLost           trouble = "top-lost"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -110,6 +111,7 @@ var (
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 		historyShort,
 		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst,
+		topLost,
 	}
 )
 
@@ -245,6 +247,8 @@ var (
 		{vaultDisk, plain, historyShort},
 		{threeTwoOne, flattened, sourceDiskDead},
 		{threeTwoOne, converted, sourceDiskDead},
+		{quickStart, plain, topLost},
+		{vaultDisk, plain, topLost},
 		{threeTwoOne, filesIgnored, sourceDiskDead},
 		{vaultDisk, filesIgnored, sourceLost},
 		{vaultDisk, filesIgnored, placeThinned},

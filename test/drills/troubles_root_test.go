@@ -19,6 +19,7 @@ var troubleScripts = map[trouble]func(*drill){
 	filesDeleted:      (*drill).loseFiles,
 	ransomware:        (*drill).sufferRansomware,
 	sourceDiskDead:    (*drill).loseSourceDisk,
+	topLost:           (*drill).loseFilesAtTop,
 	backupDiskDead:    (*drill).loseBackupDisk,
 	sourceLost:        (*drill).loseSource,
 	targetLost:        (*drill).loseTarget,

@@ -40,7 +40,6 @@ func TestStatus_LeadsThroughAFailback(t *testing.T) {
 				const failback = "sudo btrmesh failback docs photos --from nas-b"
 				wantCauseHints(a, "share.taken_over",
 					"to fail back, first on nas-b: sudo btrmesh handover docs photos --to nas-a", "then: "+failback)
-				a.WantCondition("share.left_out", false)
 				photos, err := a.Status(a.Ctx(), control.StatusRequest{Share: "photos"})
 				a.Check(err)
 				if !slices.ContainsFunc(photos.Causes, func(c control.Cause) bool { return c.Code == "share.taken_over" }) {

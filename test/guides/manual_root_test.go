@@ -5,7 +5,6 @@ package guides
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -142,7 +141,7 @@ func TestManual_Failover(t *testing.T) {
 // made from snapshots.
 //
 //test:full
-func TestFailoverAs_NoticeDeletesOldShare(t *testing.T) {
+func TestFailoverAs_LeavesOldShareWithoutTask(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t, "raw/2026")
 	r.A.Must("pool", "allow", "tank", "nas-b")
@@ -154,7 +153,10 @@ func TestFailoverAs_NoticeDeletesOldShare(t *testing.T) {
 		r.A.Must("failover", "photos@nas-b", "--as", "photos", "--yes")
 		r.A.Must("task", "run", "photos-nas-b", "--wait")
 		r.Reconcile()
-		lab.MustRun(t, "bash", "-c", `sudo() { "$@"; }; `+deleteHint(r, r.A))
+		if list := r.A.Must("task", "list"); strings.Contains(list, "photos.old") {
+			t.Errorf("the read-only old share is copied:\n%s", list)
+		}
+		r.A.InPool(`for s in photos.old{,/raw}; do btrfs property set -ts $s ro false; done; btrfs subvolume delete photos.old{/raw/2026,/raw,}`)
 		wantGone(r, r.A, "photos.old")
 		wantTree(r, r.A, "photos", "first")
 		r.A.Must("sync")
@@ -178,17 +180,6 @@ func TestManual_Rollback(t *testing.T) {
 	r.Follow("files.md", "Roll back a folder")
 	r.A.WantInPool("photos/wiki/db", "good")
 	wantHealthy(r, r.A, "second")
-}
-
-// deleteHint returns the command with which status offers to delete photos.old.
-func deleteHint(r *lab.Reader, a *lab.Appliance) string {
-	r.T.Helper()
-	status := a.Must("status", "--verbose")
-	found := regexp.MustCompile(`when you no longer need it: (.*photos\.old)\n`).FindStringSubmatch(status)
-	if found == nil {
-		r.T.Fatalf("status does not say how to delete photos.old:\n%s", status)
-	}
-	return found[1]
 }
 
 func wantGone(r *lab.Reader, a *lab.Appliance, share string) {

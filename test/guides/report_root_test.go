@@ -32,11 +32,11 @@ func TestManual_WeeklyReport(t *testing.T) {
 	}
 	phone.Start()
 	defer phone.Close()
-	r.A.InPool("cp photos/beach.jpg beach-test.jpg")
+	r.A.InPool("mkdir .snapshots; btrfs subvolume create .snapshots/stray; cp photos/beach.jpg .snapshots/stray; sync -f .")
 	r.A.Must("alert", "add", "ntfy", phone.URL+"/topic")
 	r.Follow("alerts.md", "Get a weekly report")
 	want := regexp.MustCompile(`^nas-a: report: .*safe\.\n\nNo open problems\.\n` +
-		`Notice: this data is in no share, so it has no copy: the file \S+/beach-test\.jpg\.\n` +
+		`Notice: this data is in no share, so it has no copy: .*/\.snapshots/stray.*\.\n` +
 		`nas-b:tank: 1 share, ok; newest copy .*, oldest from \d{4}-\d\d-\d\d; [\d.]+ ?\w+ free; .*checked`)
 	report := <-received
 	t.Log(report)

@@ -276,10 +276,10 @@ func TestUncopiedData_GetsOneNote(t *testing.T) {
 	bind(t, lab.MountExt4(t, "16M"), pool+"/empty")
 	a.InPool(`echo x > taxes.ods; echo x > used/film; btrfs subvolume snapshot -r photos photos.1
 		btrfs subvolume create 2019; btrfs property set -ts 2019 ro true`)
-	want := strings.ReplaceAll("the disk POOL/used; the read-only subvolume POOL/2019; the file POOL/taxes.ods", "POOL", pool)
+	want := strings.ReplaceAll("the disk POOL/used", "POOL", pool)
 	wantMention(a, want, "protect")
 	a.Must("sync")
-	lab.WantShares("safe", a)
+	lab.WantShares("safe safe safe", a)
 	wantMention(a, want, "status", "--verbose")
 
 	a.Must("notice", "dismiss", "data.uncopied")

@@ -8,7 +8,6 @@ import (
 
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/core/warncode"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
 	"btrmesh/vault/recoverykey"
@@ -40,9 +39,6 @@ func TestStatus_CountsNoCopyOfADisabledTask(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		for m, subject := range map[*meshtest.Member]string{a: "docs", b: "docs on nas-a"} {
 			m.WantWarning(control.Degraded, subject+": 0 of 2 copies")
-			if hasCause(m, warncode.ShareLeftOut) {
-				m.T.Errorf("%s calls a part left out that its copies have", m.Name)
-			}
 		}
 	})
 }

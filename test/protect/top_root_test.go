@@ -71,6 +71,9 @@ func TestTop_IsCopiedRestoredRolledBackAndRecovered(t *testing.T) {
 				}
 			}
 
+			// A directory that changed in the same tick of the clock as a snapshot was taken may count as changed once more.
+			a.InPool("touch . music vms; sleep 0.1")
+			a.Must("sync")
 			newest := newestTopSnapshot(a)
 			for _, work := range []string{"echo two > photos/two", "cat note.txt; ls -R music vms .", "echo three > vms/guest/three"} {
 				a.InPool(work)
@@ -114,7 +117,7 @@ func TestTop_MovesToAStandInAndBack(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
 	a.InPool(topFiles)
-	b.InPool("echo own > own.txt")
+	b.InPool("mkdir vms; echo own > own.txt")
 	a.Must("pool", "allow", "tank", "nas-b")
 	a.Must("protect")
 	a.Must("sync")
@@ -180,7 +183,7 @@ func TestTaskAdd_IncludesNestedSubvolumes(t *testing.T) {
 			t.Errorf("the copy of %s has %q", part, got)
 		}
 	}
-	if list := a.Must("task", "list"); strings.Contains(list, "private") {
+	if list := a.Must("task", "list"); strings.Contains(list, "docs/private") {
 		t.Errorf("--recursive=false has added a part:\n%s", list)
 	}
 }

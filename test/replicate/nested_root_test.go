@@ -25,7 +25,7 @@ func TestNestedSubvolume_EmptyInReplicaAndReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	write("before")
-	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
+	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--recursive=false")
 	a.Must("task", "run", "photos-nas-b", "--wait")
 
 	if err := os.RemoveAll(albums); err != nil {
@@ -37,9 +37,9 @@ func TestNestedSubvolume_EmptyInReplicaAndReported(t *testing.T) {
 	if inside, err := os.ReadDir(filepath.Join(b.Newest("nas-a", "photos"), "albums")); err != nil || len(inside) != 0 {
 		t.Errorf("the replica has %v there, %v, want an empty directory", inside, err)
 	}
-	const warning = "photos: nested subvolumes are not replicated, a replica has empty directories there: albums"
+	const warning = "photos is only partly replicated"
 	const hint = "btrmesh task add tank:photos/albums --to nas-b --pool tank --every 1h"
-	for _, command := range [][]string{{"status"}, {"task", "show", "photos-nas-b"}} {
+	for _, command := range [][]string{{"status"}, {"status", "photos"}} {
 		if out := a.Must(command...); !strings.Contains(out, warning) || !strings.Contains(out, hint) {
 			t.Errorf("%v lacks the warning %q or its hint:\n%s", command, warning, out)
 		}

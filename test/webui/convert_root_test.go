@@ -13,7 +13,7 @@ import (
 )
 
 //test:full
-func TestWeb_ConvertsTheFolderOfANote(t *testing.T) {
+func TestWeb_ConvertsAFolder(t *testing.T) {
 	t.Parallel()
 	a, _, _ := lab.TwoPaired(t)
 	a.InPool("mkdir 'my music'; echo song > 'my music/song'; ln 'my music/song' outside")
@@ -31,8 +31,8 @@ func TestWeb_ConvertsTheFolderOfANote(t *testing.T) {
 	}
 
 	cookie := a.LogIn()
-	if page := a.Page("/", cookie); !strings.Contains(page, "Turn it into a share…") {
-		t.Errorf("the overview has no button:\n%s", page)
+	if page := a.Page("/shares", cookie); !strings.Contains(page, "Convert a folder…") {
+		t.Errorf("the page has no button:\n%s", page)
 	}
 	if page := a.Page("/?do=convert&folder="+url.QueryEscape(folder), cookie); !strings.Contains(page, "1 file") {
 		t.Errorf("the form has no preview:\n%s", page)
@@ -54,15 +54,12 @@ func TestWeb_ConvertsAFolderWhoseNameEndsInASpace(t *testing.T) {
 }
 
 //test:full
-func TestStatus_NamesPlainFoldersBeforeAnyPolicy(t *testing.T) {
+func TestStatus_NamesTheTopBeforeAnyPolicy(t *testing.T) {
 	t.Parallel()
 	a := lab.New(t, "nas-a").Nodes[0]
 	a.InPool("mkdir music; echo song > music/song")
 	a.Start()
-	hint := "share convert " + filepath.Join(a.Pool.Path(), "music")
-	for _, command := range []string{"status", "sync"} {
-		if stdout, stderr, _ := a.Run(command); !strings.Contains(stdout+stderr, hint) {
-			t.Errorf("%s does not hint %q:\n%s%s", command, hint, stdout, stderr)
-		}
+	if stdout, stderr, _ := a.Run("status"); !strings.Contains(stdout+stderr, "_top") {
+		t.Errorf("status does not name the top:\n%s%s", stdout, stderr)
 	}
 }

@@ -1,8 +1,6 @@
 package warning
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -10,7 +8,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/phrase"
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/warncode"
 	"btrmesh/state"
@@ -112,18 +109,4 @@ func taskWithLag(share, target string, lag float64) control.Task {
 		t.LagSeconds = &lag
 	}
 	return t
-}
-
-func TestFolders_NamesPlainDirectories(t *testing.T) {
-	pool := t.TempDir()
-	for _, dir := range []string{"Scans/2026", ".btrmesh/replicas", "guests/nas-b/data", "vault/data"} {
-		if err := os.MkdirAll(filepath.Join(pool, dir), 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
-	names := DataFolders("tank", pool, btrfs.Folders(pool), []string{pool + "/guests/nas-b", pool + "/vault", pool + "/Scans2"}, nil)
-	got := Folders("tank", pool, names, func(string) *problem.Error { return nil })
-	if len(got) != 1 || got[0].Text.String() != "these folders are not subvolumes and cannot be replicated: Scans (pool tank)." {
-		t.Errorf("%+v", got)
-	}
 }
