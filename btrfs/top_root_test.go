@@ -98,7 +98,7 @@ func TestTop_SnapshotHasOnlyItsOwnFiles(t *testing.T) {
 func TestTop_ChangesOnlyWithItsOwnFiles(t *testing.T) {
 	t.Parallel()
 	l := newTopLab(t)
-	l.shell("mkdir -m 700 .btrmesh; echo own | tee file dir/file gone dir/gone; setfattr -n user.a -v 1 dir")
+	l.shell("mkdir -m 700 .btrmesh; echo own | tee file dir/file gone dir/gone")
 	for _, c := range []struct {
 		script string
 		want   bool
@@ -111,7 +111,7 @@ func TestTop_ChangesOnlyWithItsOwnFiles(t *testing.T) {
 		{"touch empty/new", true},
 		{"touch -r . .btrmesh/time; rm gone; touch -r .btrmesh/time .", true},
 		{"touch -r dir .btrmesh/time; rm dir/gone; touch -r .btrmesh/time dir", true},
-		{"setfattr -x user.a dir", true},
+		{"chown 7 dir", true},
 		{"chmod 750 .", true},
 	} {
 		l.shell("sleep 0.05") // see ctimeResolution

@@ -81,24 +81,6 @@ func (p *Pool) PlanConversion(ctx context.Context, folder Folder) (_ Conversion,
 	return found.Conversion, checkIdle(ctx, outer, folder.Name, folder.at.Path)
 }
 
-// CheckFolder is like [Pool.PlanConversion], but finds only the obstacles that take no walk through the folder.
-func (p *Pool) CheckFolder(folder Folder) (err error) {
-	defer sys.WrapError("check folder", folder.Name, &err)
-	root, err := btrfs.OpenByID(p.Root(), folder.at.Tree)
-	if err != nil {
-		return err
-	}
-	defer root.Close() //nolint:errcheck // opened for reading
-	outer := fstree.Tree{Root: root, ID: folder.at.Tree}
-	if err := p.checkSurroundings(outer, folder.at.Path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := btrfs.SyncFS(root); err != nil { // the tree search does not see a new entry
-		return err
-	}
-	return p.checkSurroundings(outer, folder.at.Path)
-}
-
 // Convert replaces a folder with a subvolume that has the same files, owners, times, attributes, hard links, holes and
 // flags, and shares their data. A write that succeeds meanwhile is carried over. Afterwards, writes through a directory
 // of the old folder fail. report receives each step as it begins.

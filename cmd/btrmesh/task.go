@@ -220,7 +220,7 @@ func runTaskShow(s *session) error {
 		if t.Replica != "" {
 			lines = append(lines, detail("replica", t.Replica+" on "+t.Target+say.Prefixed(": ", t.ReplicaPath)))
 		}
-		return append(lines, warningLines(t.Warnings, "  ")...)
+		return lines
 	})
 }
 

@@ -22,14 +22,12 @@ import (
 type newTask struct {
 	control.AddTask
 	settings  *settingsEditor
-	recursive bool
 	mayIgnore bool // a vault is among the targets
 }
 
 func (n *newTask) request(dry control.Dry) control.AddTask {
 	req := n.AddTask
 	req.TaskSettings = n.settings.patch.Apply(task.Settings{EverySeconds: n.settings.current.EverySeconds})
-	req.Recursive = new(n.recursive)
 	req.NoVerify, req.Dry = n.settings.patch.DisablesVerify(), dry
 	return req
 }
@@ -52,8 +50,14 @@ func (s *Server) addTask(r *http.Request) (*form.Form, error) {
 		_, pool, _ := strings.Cut(o.Value, ":")
 		return model.IsVault(pool)
 	})
-	nested := form.Checkbox("recursive", "Include nested subvolumes", &n.recursive)
-	nested.Value = "yes"
+	nested := &form.Field{
+		Name: "recursive", Label: "Nested subvolumes", Kind: form.SelectField,
+		Options: []form.Option{{Value: "yes", Label: "Include them, now and later"}, {Value: "no", Label: "Leave them out"}},
+		Read: func(_, text string) error {
+			n.Recursive = new(text != "no")
+			return nil
+		},
+	}
 	return s.newTaskForm(r.Context(), "Add replication task", n, target, nested)
 }
 

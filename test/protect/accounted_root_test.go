@@ -101,13 +101,13 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 		{kind: "name that is not UTF-8", name: "caf", script: `new "$(printf 'caf\351')"`, undo: "drop caf*", want: named},
 		{
 			kind: "changed snapshot of another tool", name: "trial", undo: "drop .snapshots/trial", want: named,
-			script: "snap photos .snapshots/trial; sync -f .; echo work > .snapshots/trial/new",
+			script: "mkdir .snapshots; snap photos .snapshots/trial; sync -f .; echo work > .snapshots/trial/new",
 		},
 		{kind: "original among snapshots", name: "stray", script: "new .snapshots/stray", undo: "drop .snapshots/stray", want: named},
 
 		{kind: "unchanged snapshot of another tool", name: "hourly1", script: "snap photos .snapshots/hourly1", want: silent},
 		{kind: "read-only snapshot", name: "daily1", script: "mkdir btrbk; snap -r photos btrbk/daily1", want: silent},
-		{kind: "read-only in an excluded share", name: "y2023", script: "new scratch/y2023; freeze scratch/y2023", want: silent},
+		{kind: "read-only in an excluded share", name: "y2023", script: "new scratch/y2023; freeze scratch/y2023", want: named},
 		{kind: "wastebasket", name: ".Trash-1000", script: "mkdir .Trash-1000; echo old > .Trash-1000/file", want: silent},
 
 		{kind: "in a folder", name: "media/films", script: "new media/films", want: copied},

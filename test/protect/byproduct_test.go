@@ -56,7 +56,6 @@ func TestPolicy_RollbackWorksAtAnyPace(t *testing.T) {
 					return
 				}
 				if !strings.Contains(c.steps, "delete") {
-					a.WantMention("photos-old is not replicated: another subvolume has taken its place")
 					meshtest.WantProtection("safe safe", a, b)
 					steps["delete"]()
 					f.Advance(6 * time.Minute)
@@ -157,6 +156,7 @@ func TestPolicy_SkipsShortLivedContainer(t *testing.T) {
 func TestPolicy_KeepsRestoredCopyOnRequest(t *testing.T) {
 	for name, keep := range map[string]func(a, b *meshtest.Member){
 		"task": func(a, b *meshtest.Member) { a.Add("copy", b, 300) },
+		"work": func(a, _ *meshtest.Member) { a.Write("copy/raw", map[string]string{"new": "work"}) },
 		"policy": func(a, _ *meshtest.Member) {
 			a.MustEditPolicy(control.SetPolicy{Shares: []string{"*", "copy"}})
 		},
@@ -166,8 +166,6 @@ func TestPolicy_KeepsRestoredCopyOnRequest(t *testing.T) {
 				a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-nas-b", As: "copy"}))
 				time.Sleep(time.Minute)
 				b.WantReplicas("photos photos/raw")
-				a.WantMention("--share tank:copy")
-				a.WantMention("btrfs subvolume delete /fake/tank/copy/raw /fake/tank/copy")
 				keep(a, b)
 				time.Sleep(time.Minute)
 				b.WantReplicaOf(a, "copy")

@@ -263,20 +263,3 @@ func TestProtect_DiskJoinsTheRotationOfAllShares(t *testing.T) {
 		}
 	})
 }
-
-//test:full
-func TestStatus_SuggestsAMountedDiskForARestoredCopy(t *testing.T) {
-	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
-		a := r.A
-		a.MustEditPolicy(control.SetPolicy{To: r.Targets()[1:]})
-		add := control.AddTask{Share: "photos", To: "nas-a", Pool: "usb1",
-			EverySeconds: 3600}
-		_, err := a.AddTask(a.Ctx(), add)
-		a.Check(err)
-		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos-usb1", As: "copy"}))
-		time.Sleep(2 * time.Minute)
-		if hints := a.HintsWith("policy add copy-kept"); len(hints) != 1 || !strings.HasSuffix(hints[0], "--away 1h --to nas-a:usb1") {
-			a.T.Errorf("the hints are %q", a.HintsWith(""))
-		}
-	})
-}

@@ -145,8 +145,8 @@ func TestRetention_KeepsAFileThatWasDeletedInAPausedPart(t *testing.T) {
 		a.Check(a.Fake.RemoveFile("photos", "moved"))
 		keepWorking(a, "photos")
 		keepWorking(a, "photos")
-		if hints := a.HintsWith("task enable " + part); len(hints) == 0 {
-			a.T.Errorf("no hint resumes the part: %v", a.Overview().Warnings)
+		if paused := a.Overview().Verdict.Paused; len(paused) != 1 || paused[0].Share != "photos/raw" {
+			a.T.Errorf("status does not show the part as paused: %+v", a.Overview().Verdict)
 		}
 		a.Check(a.Fake.RemoveFile("photos/raw", "moved"))
 		_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: part})

@@ -17,23 +17,6 @@ import (
 	"btrmesh/mesh/core/pools"
 )
 
-// Check returns why Convert would refuse the folder at a path of a pool, as far as that is known without reading its files.
-func (svc *Service) Check(ctx context.Context, v pools.View, dir string) error {
-	pool, leave, err := svc.Pools.Look(ctx, v)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	target, err := svc.findIn(ctx, pool, dir)
-	if err != nil {
-		return err
-	}
-	if err := svc.check(ctx, pool, target); err != nil {
-		return err
-	}
-	return target.explain(pool.CheckFolder(target.Folder))
-}
-
 // check refuses a folder that btrfs could convert, but whose share would cause trouble.
 func (svc *Service) check(ctx context.Context, pool *pools.Pool, t Target) error {
 	if err := svc.checkName(ctx, pool, t); err != nil {

@@ -205,7 +205,6 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]
 		if share.ByProduct == placement.MovedAside {
-			share.Successor = h.names[s.UUID]
 			share.ID = cmp.Or(ids[s.UUID], shares.IDAside(s.UUID))
 		}
 		for _, held := range inv.CopiesOf(s.UUID) {

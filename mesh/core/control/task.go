@@ -80,12 +80,11 @@ type Task struct {
 	QueuePosition   int  `json:"-"` // from 1, if the task waits for other runs to end
 	ReasonHasNextAt bool `json:"-"` // Reason says when the task runs next
 
-	CreatedAt   time.Time   `json:"created_at,omitzero"`
-	Base        string      `json:"base,omitempty"`         // newest snapshot on both sides
-	Replica     string      `json:"replica,omitempty"`      // SHARE@SOURCE
-	ReplicaPath string      `json:"replica_path,omitempty"` // on the target
-	Warnings    []Condition `json:"warnings,omitempty"`     // parts of the share that are not replicated
-	Streams     *Streams    `json:"streams,omitempty"`      // of the current run, or else the last one
+	CreatedAt   time.Time `json:"created_at,omitzero"`
+	Base        string    `json:"base,omitempty"`         // newest snapshot on both sides
+	Replica     string    `json:"replica,omitempty"`      // SHARE@SOURCE
+	ReplicaPath string    `json:"replica_path,omitempty"` // on the target
+	Streams     *Streams  `json:"streams,omitempty"`      // of the current run, or else the last one
 }
 
 // ShowsHealth reports whether the state of the copy says more than that of the task: no run is active, and the copy has a problem

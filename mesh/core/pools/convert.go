@@ -2,7 +2,6 @@ package pools
 
 import (
 	"context"
-	"errors"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/inplace"
@@ -53,14 +52,4 @@ func (p *Pool) PendingConversions() ([]inplace.PendingConversion, error) {
 		return nil, nil
 	}
 	return Read(p, c.PendingConversions)
-}
-
-// CheckFolder calls [inplace.Pool.CheckFolder].
-func (p *Pool) CheckFolder(folder inplace.Folder) error {
-	disk, ok := inPlace(p.direct().Shares).(*inplace.Pool)
-	if !ok {
-		return errors.ErrUnsupported
-	}
-	_, err := Read(p, func() (struct{}, error) { return struct{}{}, disk.CheckFolder(folder) })
-	return err
 }

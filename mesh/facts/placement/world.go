@@ -74,8 +74,6 @@ type Share struct {
 	WasRestored bool
 	// Original is the name of the replicated share that it is a restored copy of, if there is one.
 	Original string
-	// Successor is the name of the share that has replaced it, if it was MovedAside.
-	Successor string
 }
 
 // Holder is an appliance that may hold copies.

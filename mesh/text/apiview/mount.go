@@ -30,11 +30,6 @@ func MountHint(f coverage.Finding) hint.Hint {
 	return afterUnmount(slices.Concat(f.Snapshots, []string{at}), bind).Remark("stop its clients first")
 }
 
-// DeleteHint returns the hint for a command that deletes a subvolume with the given mounts.
-func DeleteHint(mountPoints []string, command hint.Hint) hint.Hint {
-	return afterUnmount(mountPoints, command).Intro("when you no longer need it")
-}
-
 func afterUnmount(mountPoints []string, command hint.Hint) hint.Hint {
 	if len(mountPoints) == 0 {
 		return command
