@@ -93,9 +93,14 @@ func (l lab) apply() {
 
 	l.a.share(l.t, "home")
 	l.a.share(l.t, "home/inner")
-	page.open("/send?do=add&share=tank:home")
-	page.toggle("Include nested subvolumes")
+	l.a.share(l.t, "work")
+	l.a.share(l.t, "work/inner")
+	page.open("/send?do=add&share=tank:work")
 	page.submit("Add replication task")
+	l.a.wantStored(l.t, "task list --enabled", `"share":"work/inner"`)
+
+	l.a.run(l.t, "policy", "add", "home", "--share", "tank:home", "--to", "nas-b:tank", "--every", "5m")
+	page.open("/policies/home")
 	page.click("Change settings…")
 	page.waitFor(`document.querySelector('[name="targets.ticked"][value="nas-b:tank"]').checked`)
 	page.toggle("Advanced settings")
