@@ -124,7 +124,7 @@ func (p *Pool) readGeneration(ctx context.Context, share Share, version Version)
 // a share with the same result have the same contents. It reads only tree leaves newer than CTransID.
 func (p *Pool) LastChange(ctx context.Context, s Snapshot) (transID uint64, err error) {
 	defer sys.WrapError("find the last change in", s.Name, &err)
-	transID = s.CTransID
+	transID = s.Sequence()
 	for it, err := range fstree.SearchSince(p.dir, s.ID, s.CTransID+1, fstree.Key{}, fstree.LastKey()) {
 		if err != nil {
 			return 0, err

@@ -37,6 +37,9 @@ type Snapshot struct {
 // Path returns the path of s relative to its pool. It may be a symbolic link; see [Pool.UseRockstorNames].
 func (s Snapshot) Path() string { return path.Join(snapshotsPath, s.ShareUUID.String(), s.Name) }
 
+// Sequence returns CTransID, but no transaction after that of the snapshot. Trimming does not change the files of a share.
+func (s Snapshot) Sequence() uint64 { return min(s.CTransID, cmp.Or(s.OTransID, s.CTransID)) }
+
 // HeldBy reports whether a task holds s.
 func (s Snapshot) HeldBy(task string) bool { return slices.Contains(s.Tasks, task) }
 

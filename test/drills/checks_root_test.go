@@ -60,6 +60,9 @@ func (s liveShare) isAmong(restored []tree) bool {
 
 // readShare leaves out the excluded parts.
 func (d *drill) readShare(a *appliance, name string) liveShare {
+	if name == "_top" {
+		return liveShare{host: a, name: name, files: d.readTop(a)}
+	}
 	files := d.readTree(a.path(name))
 	for _, s := range d.subvolumes {
 		if s.excluded && s.name() != name {

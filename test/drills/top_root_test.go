@@ -2,7 +2,11 @@
 
 package drills
 
-import "os"
+import (
+	"io/fs"
+	"os"
+	"syscall"
+)
 
 // loseFilesAtTop saves a plain folder and a file at the top of the tank. The owner rolls back their deletion, and then
 // loses the disk.
@@ -28,4 +32,30 @@ func (d *drill) loseFilesAtTop() {
 	d.syncEverywhere()
 	d.loseSourceDisk()
 	wantFiles("recovery")
+}
+
+// readTop returns the files of the tank that are neither in .btrmesh nor in another subvolume.
+func (d *drill) readTop(a *appliance) tree {
+	const subvolumeInode = 256
+	files := tree{}
+	tank := os.DirFS(a.tank.dir)
+	d.must(fs.WalkDir(tank, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		var st syscall.Stat_t
+		if err := syscall.Lstat(a.path(name), &st); err != nil {
+			return err
+		}
+		switch {
+		case name == ".btrmesh", st.Ino == subvolumeInode:
+			return fs.SkipDir
+		case entry.Type().IsRegular():
+			content, err := fs.ReadFile(tank, name)
+			files[name] = string(content)
+			return err
+		}
+		return nil
+	}))
+	return files
 }

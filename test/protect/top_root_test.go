@@ -5,6 +5,7 @@ package protect
 import (
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 
 	"btrmesh/mesh/core/control"
@@ -83,6 +84,8 @@ func TestTop_IsCopiedRestoredRolledBackAndRecovered(t *testing.T) {
 				}
 			}
 			good := a.SnapshotNames("_top")
+			a.Kill(syscall.SIGKILL) // the next snapshots begin another epoch
+			a.Start()
 
 			a.InPool("rm -r music; echo bad > note.txt; echo new > new.txt; mkdir later; btrfs subvolume create later/share; echo kept > later/share/file")
 			wantAllSafe(a)
@@ -99,6 +102,7 @@ func TestTop_IsCopiedRestoredRolledBackAndRecovered(t *testing.T) {
 			a.InPool("test ! -e new.txt; grep kept later/share/file; grep two photos/two; grep three vms/guest/three")
 			wantAllSafe(a)
 			a.Must("verify")
+			b.Must("status", "--check")
 
 			a.ReplaceDisk()
 			a.Must("recover", "--yes")

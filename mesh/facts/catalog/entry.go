@@ -160,7 +160,7 @@ func (r reading) sourceEntry(snap btrfs.Snapshot) Entry {
 	if stored.Provenance != nil {
 		e.Provenance = *stored.Provenance
 	} else if !e.isCopy() {
-		e.Provenance.Sequence = snap.CTransID
+		e.Provenance.Sequence = snap.Sequence()
 	}
 	if of := stored.Original; of != nil {
 		e.Share = of.Share
