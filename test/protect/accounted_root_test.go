@@ -76,7 +76,8 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 	const (
 		copied fate = iota
 		named
-		silent // it is excluded, or has no files of its own
+		silent  // it has no files of its own
+		skipped // it is excluded
 	)
 	a, b, _ := lab.TwoPaired(t)
 	a.InPool(shellHelpers + "echo one > photos/one; new scratch")
@@ -107,7 +108,7 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 
 		{kind: "unchanged snapshot of another tool", name: "hourly1", script: "snap photos .snapshots/hourly1", want: silent},
 		{kind: "read-only snapshot", name: "daily1", script: "mkdir btrbk; snap -r photos btrbk/daily1", want: silent},
-		{kind: "read-only in an excluded share", name: "y2023", script: "new scratch/y2023; freeze scratch/y2023", want: named},
+		{kind: "read-only in an excluded share", name: "y2023", script: "new scratch/y2023; freeze scratch/y2023", want: skipped},
 		{kind: "wastebasket", name: ".Trash-1000", script: "mkdir .Trash-1000; echo old > .Trash-1000/file", want: silent},
 
 		{kind: "in a folder", name: "media/films", script: "new media/films", want: copied},
@@ -138,6 +139,8 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 			b.Must("restore", c.name+"@nas-a", "--as", "check")
 			b.WantInPool("check/file", "own")
 			b.InPool("btrfs subvolume delete check")
+		} else if c.want == skipped {
+			wantTaskFor(a, "scratch/"+c.name, false)
 		} else {
 			wantNamed(t, a, report, c.name, c.want == named)
 		}

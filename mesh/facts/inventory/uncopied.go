@@ -60,10 +60,13 @@ func (svc *Service) Uncopied(ctx context.Context, stores []string) (Uncopied, er
 		if err := svc.addUnlisted(ctx, v, own, &found); err != nil { // status reports an unreadable pool by itself
 			svc.Log.Debug("subvolumes not listed", "pool", v.Name, "err", err)
 		}
-		if v.Path == "/" || svc.hasTop(ctx, v) {
+		if v.Path == "/" {
 			continue
 		}
 		top, _ := stall.Try(svc.Pools.Mounts.At(v.Path), func() Uncopied { return uncopiedIn(v.Path, stores) })
+		if len(top.Files)+len(top.Folders) == 0 || svc.hasTop(ctx, v) {
+			continue
+		}
 		found.Files = append(found.Files, top.Files...)
 		found.Folders = append(found.Folders, top.Folders...)
 	}

@@ -37,7 +37,9 @@ func (f *Fake) Dump() ([]Dumped, error) {
 		list = append(list, d)
 	}
 	for name, v := range f.shares {
-		add(v, Dumped{Path: name})
+		if v.id != topID || f.isListed(v) {
+			add(v, Dumped{Path: name})
+		}
 	}
 	for _, s := range f.sources {
 		add(f.volumes[s.UUID], Dumped{Path: s.Path(), Tasks: slices.Clone(s.Tasks)})
