@@ -4,12 +4,14 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 )
 
 // codePoolFolders is the notice with which releases up to 1.3.0 named the plain folders of a pool.
 const codePoolFolders = "pool.folders"
+
+// topShare is btrfs.TopName.
+const topShare = "_top"
 
 // excludeDismissedFolders keeps the policies from copying the top of a pool whose folders the owner has dismissed.
 func excludeDismissedFolders(s *Store) error {
@@ -42,10 +44,10 @@ func excludeDismissedFolders(s *Store) error {
 
 // withoutTop returns p with an exclusion for the top of a pool, if p would select that.
 func withoutTop(p Policy, pool string) Policy {
-	isSelected := len(p.Shares) == 0 || model.MatchesShare(p.Shares, pool, btrfs.TopName)
-	if isSelected && !model.MatchesShare(p.Exclude, pool, btrfs.TopName) {
+	isSelected := len(p.Shares) == 0 || model.MatchesShare(p.Shares, pool, topShare)
+	if isSelected && !model.MatchesShare(p.Exclude, pool, topShare) {
 		literal := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(pool)
-		p.Exclude = append(p.Exclude, literal+":"+btrfs.TopName)
+		p.Exclude = append(p.Exclude, literal+":"+topShare)
 	}
 	return p
 }

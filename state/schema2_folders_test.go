@@ -3,6 +3,8 @@ package state
 import (
 	"slices"
 	"testing"
+
+	"btrmesh/certs"
 )
 
 func TestExcludeDismissedFolders(t *testing.T) {
@@ -14,7 +16,7 @@ func TestExcludeDismissedFolders(t *testing.T) {
 				return err
 			}
 		}
-		return tx.ChangeAppliance(func(me *Appliance) { me.Dismissed = []Alert{{Code: codePoolFolders, Subject: "tank[1]"}, other} })
+		return tx.PutAppliance(Appliance{ID: certs.ID{1}, Name: "nas-a", Dismissed: []Alert{{Code: codePoolFolders, Subject: "tank[1]"}, other}})
 	})
 	if err != nil {
 		t.Fatal(err)

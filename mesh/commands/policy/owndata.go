@@ -9,7 +9,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
@@ -81,17 +80,18 @@ func (svc *Service) markOwnFiles(ctx context.Context, c poolContents) error {
 			wasReplaced[former] = true
 		}
 	}
-	var outer localShare // the by-product around s, or s itself
+	outermost := map[btrfs.UUID]btrfs.UUID{} // by share, the by-product that it is or lies in
 	for i, s := range c.shares {
+		outer := outermost[c.parentOf(s.Name)]
 		isByProduct := wasReplaced[s.UUID] || (!s.original.IsZero() && !isWatched[s.UUID])
-		isInside := !outer.UUID.IsZero() && nesting.Contains(outer.Name, s.Name)
-		if isByProduct && !isInside {
-			outer = s
+		if isByProduct && outer.IsZero() {
+			outer = s.UUID
 		}
-		if !(isByProduct || isInside) || isWatched[s.UUID] || model.IsTransient(s.Name) {
+		outermost[s.UUID] = outer
+		if outer.IsZero() || isWatched[s.UUID] || model.IsTransient(s.Name) {
 			continue
 		}
-		found, err := svc.hasOwnFiles(ctx, c, s.Share, outer.UUID)
+		found, err := svc.hasOwnFiles(ctx, c, s.Share, outer)
 		if err != nil && !shares.IsGone(err) {
 			return fmt.Errorf("look for new files in %s: %w", s.Name, err)
 		}
