@@ -84,7 +84,8 @@ func TestTop_SnapshotHasOnlyItsOwnFiles(t *testing.T) {
 		if same, err := l.pool.IsAsTaken(t.Context(), snap); err != nil || !same {
 			t.Errorf("the snapshot counts as modified: %v", err)
 		}
-		l.shell(`s=` + snap.Path() + `/; btrfs property set -ts $s ro false; echo other > $s/dir/file; btrfs property set -ts $s ro true; sync -f .`)
+		l.shell(`s=` + snap.Path() + `/; btrfs property set -ts $s ro false; echo other > $s/dir/file
+			btrfs property set -ts $s ro true; sync -f .`)
 		all, err := l.pool.Snapshots(t.Context())
 		if err != nil || len(all) != 2 {
 			t.Fatalf("%+v, %v", all, err)

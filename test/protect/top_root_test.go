@@ -87,7 +87,8 @@ func TestTop_IsCopiedRestoredRolledBackAndRecovered(t *testing.T) {
 			a.Kill(syscall.SIGKILL) // the next snapshots begin another epoch
 			a.Start()
 
-			a.InPool("rm -r music; echo bad > note.txt; echo new > new.txt; mkdir later; btrfs subvolume create later/share; echo kept > later/share/file")
+			a.InPool("rm -r music; echo bad > note.txt; echo new > new.txt")
+			a.InPool("mkdir later; btrfs subvolume create later/share; echo kept > later/share/file")
 			wantAllSafe(a)
 			if history := a.Must("task", "history", "_top"); !strings.Contains(history, "incremental") {
 				t.Errorf("no run is incremental:\n%s", history)
