@@ -38,6 +38,7 @@ func (p *Pool) Changed(
 	if err := SyncFS(dir); err != nil {
 		return nil, 0, err
 	}
+	private := p.privateInodesOf(share)
 	for it, err := range fstree.SearchSince(p.dir, share.ID, since.OTransID+1, fstree.Key{}, fstree.LastKey()) {
 		if err == nil && ctx.Err() != nil {
 			err = context.Cause(ctx)
@@ -47,6 +48,13 @@ func (p *Pool) Changed(
 		}
 		now, ok := fstree.InodeItemOf(it)
 		if !ok || now.Changed <= since.OTransID || now.Links == 0 || now.Mode&unix.S_IFMT == unix.S_IFDIR {
+			continue
+		}
+		isPrivate, err := private.has(it.ID)
+		if err != nil {
+			return files, count, err
+		}
+		if isPrivate {
 			continue
 		}
 		before, err := fstree.ReadInode(p.dir, since.ID, it.ID)
@@ -116,7 +124,7 @@ func (p *Pool) readGeneration(ctx context.Context, share Share, version Version)
 // a share with the same result have the same contents. It reads only tree leaves newer than CTransID.
 func (p *Pool) LastChange(ctx context.Context, s Snapshot) (transID uint64, err error) {
 	defer sys.WrapError("find the last change in", s.Name, &err)
-	transID = s.CTransID
+	transID = s.Sequence()
 	for it, err := range fstree.SearchSince(p.dir, s.ID, s.CTransID+1, fstree.Key{}, fstree.LastKey()) {
 		if err != nil {
 			return 0, err
@@ -157,8 +165,8 @@ func (p *Pool) IsAsTaken(ctx context.Context, s Snapshot) (same bool, err error)
 // newer tree leaves are read. fs is any open file on the file system. IsAsMade needs CAP_SYS_ADMIN.
 func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 	transID, at := s.OTransID, s.OTime
-	wasSealed := !s.ReceivedUUID.IsZero() || s.STransID == gapSealID
-	if wasSealed && s.RTransID >= transID {
+	wasWritten := !s.ReceivedUUID.IsZero() || s.isTrimmed()
+	if wasWritten && s.RTransID >= transID {
 		transID, at = s.RTransID, s.RTime
 	}
 	if s.CTransID <= transID {

@@ -9,15 +9,12 @@ import (
 	"io"
 	"math"
 	"os"
-	"path"
 	"slices"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/internal/sys"
-	"btrmesh/internal/machine/rockstor"
 	"btrmesh/internal/shell"
 )
 
@@ -64,8 +61,6 @@ const (
 	probeBytes = 4 << 20
 	// maxGapBytes limits the gaps of a snapshot to the room in its record, which is about 150 short paths.
 	maxGapBytes = 16 << 10
-	// gapSealID is the STransID of a snapshot with gaps, whose RTransID and RTime then say when it was finished.
-	gapSealID = math.MaxUint64
 )
 
 // ErrTooManyGaps means that a record cannot name all unreadable files of a share.
@@ -198,113 +193,21 @@ func (f *gapFinder) add(inode uint64, offset int64) error {
 	return checkGapsFit(f.gaps)
 }
 
-// draftName is the name, among the snapshots of a share, of one whose gaps are being made.
-func draftName(share UUID) string { return rockstor.PrivateName("draft-" + share.String()) }
-
-// discardDraft deletes the draft that a failure or a crash has left in dir, if there is one.
-func discardDraft(dir *os.File, share UUID) error {
-	draft, err := sys.OpenBeneath(dir, draftName(share), unix.O_RDONLY|unix.O_DIRECTORY, 0)
-	if errors.Is(err, unix.ENOENT) {
-		return nil
-	}
-	if err != nil {
-		return sys.Fail("open", draftName(share), err)
-	}
-	defer draft.Close() //nolint:errcheck // opened for reading
-	info, err := Info(draft)
-	if err != nil {
-		return err
-	}
-	if err := SetReadOnly(draft, false); err != nil {
-		return err
-	}
-	if _, err := Unlock(draft); err != nil {
-		return err
-	}
-	return DeleteByID(dir, info.ID)
-}
-
-// createWithGaps creates the read-only snapshot entry in site.dir without those of the suspects that are unreadable, and returns them.
-func createWithGaps(ctx context.Context, site snapshotSite, share UUID, entry string, suspects []Gap) (gaps []Gap, err error) {
-	name := draftName(share)
-	if err := CreateSnapshot(site.dir, name, site.share, false); err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, discardDraft(site.dir, share)) }()
-	draft, err := sys.OpenBeneath(site.dir, name, unix.O_RDONLY|unix.O_DIRECTORY, 0)
-	if err != nil {
-		return nil, sys.Fail("open", name, err)
-	}
-	defer draft.Close() //nolint:errcheck // opened for reading
-	info, err := Info(draft)
-	if err != nil {
-		return nil, err
-	}
-	tree := fstree.Tree{Root: draft, ID: info.ID}
-	if err := unlockTop(tree); err != nil {
-		return nil, err
-	}
-	gaps, err = findGaps(ctx, tree, GapSearch{Known: suspects})
+// leaveOut deletes those of the suspects from a draft that are unreadable, and returns them.
+func leaveOut(ctx context.Context, draft fstree.Tree, suspects []Gap) ([]Gap, error) {
+	gaps, err := findGaps(ctx, draft, GapSearch{Known: suspects})
 	if err != nil {
 		return nil, err
 	}
 	for _, at := range GapPaths(gaps) {
-		if err := removeUnnoticed(draft, at); err != nil {
+		file, err := sys.OpenBeneath(draft.Root, at, unix.O_RDONLY, 0)
+		if err == nil {
+			_, err = Unlock(file)
+			err = errors.Join(err, file.Close(), removeUnnoticed(ctx, draft.Root, at))
+		}
+		if err != nil {
 			return nil, fmt.Errorf("leave out %.200q: %w", at, err)
 		}
 	}
-	if err := sealWithGaps(draft); err != nil {
-		return nil, err
-	}
-	if err := unix.Renameat2(int(site.dir.Fd()), name, int(site.dir.Fd()), entry, unix.RENAME_NOREPLACE); err != nil {
-		return nil, os.NewSyscallError("rename", err)
-	}
-	return gaps, Sync(site.dir)
-}
-
-// unlockTop saves the flags of an immutable or append-only top directory as a copy does, because it could not be renamed.
-func unlockTop(tree fstree.Tree) error {
-	top, err := tree.NeedInode(fstree.RootInode)
-	if err != nil || top.Flags&fstree.LockFlags == 0 {
-		return err
-	}
-	if err := saveFlagsOf(tree, top); err != nil {
-		return err
-	}
-	return NoteSavedFlags(tree.Root)
-}
-
-// sealWithGaps durably makes a draft read-only, and notes that its changes so far are no tampering; see [IsAsMade].
-func sealWithGaps(draft *os.File) error {
-	if _, err := SetReceived(draft, UUID{}, gapSealID, time.Time{}); err != nil {
-		return err
-	}
-	return SetReadOnly(draft, true)
-}
-
-// removeUnnoticed deletes a file, even an immutable one, and keeps the times and flags of its directory.
-func removeUnnoticed(root *os.File, at string) error {
-	file, err := sys.OpenBeneath(root, at, unix.O_RDONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer file.Close() //nolint:errcheck // opened for reading
-	if _, err := Unlock(file); err != nil {
-		return err
-	}
-	dir, err := sys.OpenBeneath(root, path.Dir(at), unix.O_RDONLY|unix.O_DIRECTORY, 0)
-	if err != nil {
-		return err
-	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	var before unix.Stat_t
-	if err := unix.Fstat(int(dir.Fd()), &before); err != nil {
-		return os.NewSyscallError("stat", err)
-	}
-	return WhileUnlocked(dir, func() error {
-		if err := unix.Unlinkat(int(dir.Fd()), path.Base(at), 0); err != nil {
-			return os.NewSyscallError("unlink", err)
-		}
-		return os.NewSyscallError("utimensat", unix.UtimesNanoAt(int(dir.Fd()), ".", []unix.Timespec{before.Atim, before.Mtim}, 0))
-	})
+	return gaps, nil
 }

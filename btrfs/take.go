@@ -62,6 +62,7 @@ func (p *Pool) SnapshotAll(ctx context.Context, jobs []*SnapshotJob, at time.Tim
 // snapshotSite holds the open directories that one snapshot needs.
 type snapshotSite struct {
 	share, dir, holds *os.File
+	needsDraft        bool
 	crowded           bool // another snapshot is named after the same second
 }
 
@@ -69,7 +70,13 @@ func (s *snapshotSite) open(p *Pool, job *SnapshotJob, at time.Time) (err error)
 	if s.share, err = p.OpenKnown(job.Share.ID, job.Share.UUID); err != nil {
 		return err
 	}
-	if !job.Share.Received {
+	info, err := Info(s.share)
+	if err != nil {
+		return err
+	}
+	hasForeignOrigin := !job.Share.Received && !info.ReceivedUUID.IsZero()
+	s.needsDraft = job.Share.Top || len(job.Suspects) > 0 || (hasForeignOrigin && info.ReadOnly)
+	if hasForeignOrigin && !info.ReadOnly {
 		if err := clearReceivedUUID(s.share); err != nil {
 			return err
 		}
@@ -126,15 +133,14 @@ func (p *Pool) takeSnapshot(ctx context.Context, site snapshotSite, job *Snapsho
 
 // createSourceSnapshot returns EEXIST if the name is in use.
 func (p *Pool) createSourceSnapshot(ctx context.Context, site snapshotSite, job *SnapshotJob, name string) error {
-	create := func(entry string) (err error) {
-		if len(job.Suspects) == 0 {
-			return CreateSnapshot(site.dir, entry, site.share, true)
+	create := func(entry string) error {
+		if site.needsDraft {
+			return createFromDraft(ctx, site, job, entry)
 		}
-		job.Gaps, err = createWithGaps(ctx, site, job.Share.UUID, entry, job.Suspects)
-		return err
+		return CreateSnapshot(site.dir, entry, site.share, true)
 	}
 	if p.rockstorNames {
-		return createLinkedSnapshot(site.dir, name, privateSnapshotName(job.Share.UUID.String(), name), create)
+		return createLinked(site.dir, name, privateSnapshotName(job.Share.UUID.String(), name), create)
 	}
 	return create(name)
 }
@@ -158,10 +164,6 @@ func hasNameInSecond(t time.Time, dirs ...*os.File) (bool, error) {
 // as btrfs-progs does. Otherwise all its read-only snapshots would inherit that UUID, and SEND
 // would use it instead of their own.
 func clearReceivedUUID(share *os.File) error {
-	info, err := Info(share)
-	if err != nil || info.ReceivedUUID.IsZero() {
-		return err
-	}
-	_, err = SetReceived(share, UUID{}, 0, time.Time{})
+	_, err := SetReceived(share, UUID{}, 0, time.Time{})
 	return err
 }

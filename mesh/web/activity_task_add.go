@@ -22,7 +22,6 @@ import (
 type newTask struct {
 	control.AddTask
 	settings  *settingsEditor
-	recursive bool
 	mayIgnore bool // a vault is among the targets
 }
 
@@ -51,7 +50,14 @@ func (s *Server) addTask(r *http.Request) (*form.Form, error) {
 		_, pool, _ := strings.Cut(o.Value, ":")
 		return model.IsVault(pool)
 	})
-	nested := form.Checkbox("recursive", "Include nested subvolumes", &n.recursive)
+	nested := &form.Field{
+		Name: "recursive", Label: "Nested subvolumes", Kind: form.SelectField,
+		Options: []form.Option{{Value: "yes", Label: "Include them, now and later"}, {Value: "no", Label: "Leave them out"}},
+		Read: func(_, text string) error {
+			n.Recursive = new(text != "no")
+			return nil
+		},
+	}
 	return s.newTaskForm(r.Context(), "Add replication task", n, target, nested)
 }
 
@@ -89,10 +95,6 @@ func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, targ
 }
 
 func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, error) {
-	if n.recursive {
-		change, err := s.API.AddRecursive(ctx, n.request(dryRun))
-		return s.describePolicyChange(change), err
-	}
 	change, err := s.API.AddTask(ctx, n.request(dryRun))
 	if err != nil {
 		return nil, err
@@ -105,10 +107,6 @@ func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, e
 }
 
 func (s *Server) createTask(ctx context.Context, n *newTask) (form.Outcome, error) {
-	if n.recursive {
-		change, err := s.API.AddRecursive(ctx, n.request(control.Dry{}))
-		return policyAdded(change), err
-	}
 	change, err := s.API.AddTask(ctx, n.request(control.Dry{}))
 	if err != nil {
 		return form.Outcome{}, err

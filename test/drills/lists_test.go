@@ -94,6 +94,7 @@ const (
 	setUpRepeated     trouble = "set-up-repeated"
 	falseAlarmFirst   trouble = "false-alarm-first"
 	badBlock          trouble = "bad-block"
+	topLost           trouble = "top-lost"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -110,8 +111,9 @@ var (
 		targetJoinsLate, targetReinstalled, nameReused, mountsDiffer, placeFull,
 		diskCloned, machineImaged, vaultEdited, awkwardNames, nameTaken, secondFailover, shareRetired, promotedByHand,
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
-		historyShort, briefFileLost,
-		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst, badBlock,
+		historyShort,
+		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst,
+		topLost, badBlock, briefFileLost,
 	}
 )
 
@@ -248,6 +250,8 @@ var (
 		{threeTwoOne, plain, briefFileLost},
 		{threeTwoOne, flattened, sourceDiskDead},
 		{threeTwoOne, converted, sourceDiskDead},
+		{quickStart, plain, topLost},
+		{vaultDisk, plain, topLost},
 		{threeTwoOne, filesIgnored, sourceDiskDead},
 		{vaultDisk, filesIgnored, sourceLost},
 		{vaultDisk, filesIgnored, placeThinned},

@@ -44,6 +44,7 @@ type Fake struct {
 	assemblies  []*assembly
 	volumes     map[btrfs.UUID]*volume
 	meta        map[string][]byte // files in .btrmesh
+	metaWritten map[string]uint64 // the transaction of each
 }
 
 // volume is a subvolume.
@@ -55,7 +56,8 @@ type volume struct {
 	ctransid   uint64     // the source's value, if this was received
 	created    uint64     // transaction
 	generation uint64
-	frozen     bool // a share that is read-only
+	written    uint64 // the transaction of the last WriteFile
+	frozen     bool   // a share that is read-only
 	readOnly   bool
 	sending    int // sends in progress
 	files      files
@@ -74,6 +76,7 @@ func NewSeededFake(label, seed string) *Fake {
 	f := &Fake{
 		label: label, uuids: rand.NewChaCha8(sha256.Sum256([]byte(seed))), total: fakeSize, transaction: 10, lastID: 256,
 		shares: map[string]*volume{}, incoming: map[string]*staging{}, volumes: map[btrfs.UUID]*volume{},
+		metaWritten: map[string]uint64{},
 	}
 	f.uuid = f.newUUID()
 	return f
@@ -284,7 +287,7 @@ func (f *Fake) RemoveFile(share, name string) error {
 func (f *Fake) change(op, share, name string, do func(files) error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	v, err := f.shares[share], fs.ErrNotExist
+	v, err := f.shareCalled(share), fs.ErrNotExist
 	if v != nil && v.frozen {
 		err = unix.EROFS
 	} else if v != nil && fs.ValidPath(name) {
@@ -295,6 +298,9 @@ func (f *Fake) change(op, share, name string, do func(files) error) error {
 	}
 	f.transaction++
 	v.generation = f.transaction
+	if op == "write" {
+		v.written = f.transaction
+	}
 	return nil
 }
 
