@@ -46,12 +46,12 @@ func snapshotCommand() command {
 		},
 		leaf{
 			name: "pin", args: one, slow: true, run: runSnapshotPin,
-			flags: append(pinFlags(), flagWithCopies.define("also pin a share's copies on the disks and vaults of this appliance")),
+			flags: append(pinFlags(), flagWithCopies.defineTrue("also pin a share's snapshot in all of its places")),
 			help: commandDoc{
-				summary: "Protect a snapshot on this appliance from deletion",
+				summary: "Protect a snapshot and its copies from deletion",
 				details: "SNAPSHOT is a name, or a time such as latest, yesterday or 2026-12-22.",
 				examples: []string{
-					"sudo btrmesh snapshot pin photos latest --with-copies", "sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d",
+					"sudo btrmesh snapshot pin photos latest", "sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d",
 				},
 			},
 		},
@@ -122,27 +122,27 @@ func runSnapshotCreate(s *session) error {
 			text = fmt.Sprintf("%s has not changed since snapshot %s.", c.Share, c.Snapshots[0])
 		}
 		if c.Pin != nil {
-			lines := []string{text + " On " + c.Appliance + " it is " + s.Pin(*c.Pin) + "."}
-			if len(c.Hints) > 0 {
-				lines = append(lines, "  A target keeps its copy only if you pin it there too, once it has arrived:")
-			}
-			return append(lines, each(c.Hints.Strings(), func(fix string) string { return "  " + fix })...)
+			return s.pinLines(text+" On "+c.Appliance+" it is "+s.Pin(*c.Pin)+".", c)
 		}
-		return []string{text, "  " + hint.SnapshotPin.For(c.Share, c.Snapshots[0]).Switch("--with-copies").Intro("keep it from retention").String()}
+		return []string{text, "  " + hint.SnapshotPin.For(c.Share, c.Snapshots[0]).Intro("keep it from retention").String()}
 	})
 }
 
 func runSnapshotPin(s *session) error {
-	req := control.PinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), PinTerms: s.pinTerms(), WithCopies: s.has(flagWithCopies)}
+	req := control.PinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), PinTerms: s.pinTerms(), WithCopies: new(s.has(flagWithCopies))}
 	return ask(s, control.RouteSnapshotPin, req, func(c control.SnapshotChange) []string {
-		first := fmt.Sprintf("✓ Snapshot %s of %s on %s is %s.", c.Snapshots[0], c.Share, c.Appliance, s.Pin(*c.Pin))
-		details := slices.Concat(each(s.places(c.PinnedIn...), func(place string) string { return "Its copy in " + place + " is pinned too." }),
-			phrase.Strings(c.Warnings))
-		if len(c.Hints) > 0 {
-			details = append(details, "A place keeps its copy only if you pin it there too:")
-		}
-		return withDetailLines(first, details, c.Hints.Strings())
+		return s.pinLines(fmt.Sprintf("✓ Snapshot %s of %s on %s is %s.", c.Snapshots[0], c.Share, c.Appliance, s.Pin(*c.Pin)), c)
 	})
+}
+
+// pinLines returns the result of a new pin, with its effect on the places.
+func (s *session) pinLines(first string, c control.SnapshotChange) []string {
+	details := slices.Concat(each(s.places(c.PinnedIn...), func(place string) string { return "The next run pins it in " + place + " too." }),
+		phrase.Strings(c.Warnings))
+	if len(c.Hints) > 0 {
+		details = append(details, "No run brings the pin to these copies, so pin them there:")
+	}
+	return withDetailLines(first, details, c.Hints.Strings())
 }
 
 func runSnapshotUnpin(s *session) error {

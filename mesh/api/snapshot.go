@@ -113,14 +113,10 @@ func (a *API) CreateSnapshot(ctx context.Context, req control.CreateSnapshot) (c
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	shown := a.svc.View.SnapshotChange(subject.Name, change)
-	if terms != nil {
-		shown.Hints = a.svc.View.PinHints(subject.Tasks[0].ShareUUID, change.Snapshots[0], req.PinTerms)
-	}
-	return shown, nil
+	return a.svc.View.PinChange(subject.Name, change, req.PinTerms), nil
 }
 
-// PinSnapshot protects a local snapshot from deletion.
+// PinSnapshot protects a snapshot from deletion, here and in the places of its share.
 func (a *API) PinSnapshot(ctx context.Context, req control.PinSnapshot) (control.SnapshotChange, error) {
 	subject, err := a.findSubject(ctx, req.Share)
 	if err != nil {
@@ -131,7 +127,7 @@ func (a *API) PinSnapshot(ctx context.Context, req control.PinSnapshot) (control
 		kind = model.PinPath
 	}
 	change, err := a.svc.Snapshots.Pin(ctx, subject, snapshots.PinRequest{
-		PinTerms: snapshots.PinTerms(req.PinTerms), Snapshot: req.Snapshot, Kind: kind, WithCopies: req.WithCopies,
+		PinTerms: snapshots.PinTerms(req.PinTerms), Snapshot: req.Snapshot, Kind: kind, WithCopies: req.WithCopies == nil || *req.WithCopies,
 	})
 	if err != nil {
 		return control.SnapshotChange{}, err

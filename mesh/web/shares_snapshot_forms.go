@@ -92,20 +92,20 @@ func (s *Server) createSnapshot(r *http.Request) (*form.Form, error) {
 func pinOutcome(notice string, change control.SnapshotChange) form.Outcome {
 	result := form.Outcome{Notice: phrase.Of(notice), Details: change.Warnings, Hints: change.Hints}
 	for _, place := range change.PinnedIn {
-		result.Details = append(result.Details, phrase.Sprintf("Its copy in %s is pinned too.", place))
+		result.Details = append(result.Details, phrase.Sprintf("The next run pins it in %s too.", place))
 	}
 	if len(change.Hints) > 0 {
-		result.Details = append(result.Details, "A place keeps its copy only if you pin it there too.")
+		result.Details = append(result.Details, "No run brings the pin to some copies, so pin them there.")
 	}
 	return result
 }
 
 func (s *Server) pinSnapshot(r *http.Request) (*form.Form, error) {
 	what, err := s.describeSnapshot(r)
-	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot"), WithCopies: true}
+	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
 	return &form.Form{
 		Title: "Pin " + what, Button: "Pin", Fields: pinFields(&req.PinTerms),
-		Intro: []phrase.Text{"A pinned restore point is not deleted automatically. Other appliances need a pin of their own."},
+		Intro: []phrase.Text{"A pinned restore point is not deleted automatically. A share's pin reaches all of its places."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.PinSnapshot(ctx, req)
 			return pinOutcome("Pinned "+what, change), err
@@ -118,7 +118,7 @@ func (s *Server) unpinSnapshot(r *http.Request) (*form.Form, error) {
 	req := control.UnpinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
 	return &form.Form{
 		Title: "Unpin " + what + "?", Button: "Unpin",
-		Intro: []phrase.Text{"It may then be deleted automatically. Until then, you can pin it again."},
+		Intro: []phrase.Text{"It may then be deleted automatically, and a share's copies after 7 days. Until then, you can pin it again."},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.UnpinSnapshot(ctx, req)
 			return form.Outcome{Notice: phrase.Sprintf("Unpinned %s", what), Details: change.Warnings, Hints: change.Hints}, err

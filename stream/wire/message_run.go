@@ -14,6 +14,9 @@ const MaxHeld = 448
 // MaxOpen limits the open runs one offer asks about.
 const MaxOpen = 64
 
+// MaxPins limits Pins.List, so that an offer fits into a frame.
+const MaxPins = 192
+
 // MaxRelatives limits the snapshots of other shares that one offer may name.
 const MaxRelatives = 32
 
@@ -64,7 +67,23 @@ type Offer struct {
 	// build on one that the source has sent to the same pool.
 	Relatives []btrfs.UUID `cbor:"60,keyasint,omitempty"`
 
+	Pins Pins `cbor:"65,keyasint,omitzero"` // zero from release 1.3.0
+
 	Token Bytes16 `cbor:"16,keyasint"` // random session ID for data connections, set by Endpoint.Offer
+}
+
+// Pins states the present pins of a share.
+type Pins struct {
+	Pool     btrfs.UUID `cbor:"1,keyasint"`           // of the source
+	List     []Pin      `cbor:"2,keyasint,omitempty"` // newest snapshot first, <= MaxPins
+	Complete bool       `cbor:"3,keyasint,omitempty"` // a snapshot that List omits has no pin
+}
+
+// Pin asks the target to keep a snapshot.
+type Pin struct {
+	Snapshot btrfs.UUID `cbor:"1,keyasint"`
+	Note     string     `cbor:"2,keyasint,omitempty"`
+	Seconds  uint32     `cbor:"3,keyasint,omitempty"` // until it expires; 0: never
 }
 
 // Promotion identifies one promotion of a replica.
@@ -159,7 +178,7 @@ type Begin struct {
 
 	CloneSource btrfs.UUID `cbor:"13,keyasint,omitzero"` // as in receive.Spec
 
-	// Pinned asks the target to pin its copy. A stand-in sets it for the home of the share.
+	// Pinned repeats the entry of the snapshot in Offer.Pins, which release 1.3.0 neither reads nor sends.
 	Pinned     bool   `cbor:"14,keyasint,omitempty"`
 	PinNote    string `cbor:"15,keyasint,omitempty"`
 	PinSeconds uint32 `cbor:"16,keyasint,omitempty"` // until the pin expires; 0: never
@@ -223,7 +242,16 @@ func (o Offer) Check() error {
 	return errors.Join(checkNames(o.Task, o.Keep, o.FullKeep, o.Share, o.Called, o.SetPath, o.Pool),
 		named("task", o.Task), named("share", o.Share),
 		Within("open runs", len(o.Open), MaxOpen), Within("known snapshots", len(o.Known), MaxKnown),
-		Within("related snapshots", len(o.Relatives), MaxRelatives))
+		Within("related snapshots", len(o.Relatives), MaxRelatives), o.Pins.check())
+}
+
+func (p Pins) check() error {
+	for _, pin := range p.List {
+		if err := Within("note", len(pin.Note), maxName); err != nil {
+			return err
+		}
+	}
+	return Within("pins", len(p.List), MaxPins)
 }
 
 // Check validates the decoded fields.

@@ -56,7 +56,7 @@ func (d *drill) renameExceptedShare(p *place) {
 // pinBeforeDeleting pins the share's last snapshot with a file, which must then outlast the retention of the vault.
 func (d *drill) pinBeforeDeleting(p *place, share string) {
 	page := d.backUpPage(share + "/submitted")
-	d.do(d.live, "snapshot", "pin", share, "latest", "--with-copies")
+	d.do(d.live, "snapshot", "pin", share, "latest")
 	d.must(os.RemoveAll(d.live.path(share + "/submitted")))
 	d.wantKeptIn(p, page)
 }

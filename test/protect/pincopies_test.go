@@ -3,12 +3,10 @@ package protect
 import (
 	"io/fs"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -21,20 +19,14 @@ func pinLatest(a *meshtest.Member, req control.PinSnapshot) control.SnapshotChan
 	return change
 }
 
-func unpinLatest(a *meshtest.Member) control.SnapshotChange {
-	change, err := a.UnpinSnapshot(a.Ctx(), control.UnpinSnapshot{Share: "photos", Snapshot: "latest"})
-	a.Check(err)
-	return change
-}
-
-// wantLatestPinnedIn checks the pools in which the newest snapshot of photos has a manual pin.
+// wantLatestPinnedIn checks the pools in which an owner's pin keeps the newest snapshot of photos.
 func wantLatestPinnedIn(a *meshtest.Member, want ...string) {
 	a.T.Helper()
 	list, err := a.API.Snapshots(a.Ctx(), control.ListSnapshots{Share: "photos"})
 	a.Check(err)
 	var got []string
 	for _, c := range list[0].Copies {
-		if slices.ContainsFunc(c.Pins, func(p control.Pin) bool { return p.Kind == control.PinManual }) {
+		if slices.ContainsFunc(c.Pins, func(p control.Pin) bool { return p.Kind == control.PinManual || p.Kind == control.PinSource }) {
 			got = append(got, c.Pool)
 		}
 	}
@@ -43,41 +35,108 @@ func wantLatestPinnedIn(a *meshtest.Member, want ...string) {
 	}
 }
 
-func TestPin_WithCopiesCoversOwnDisksUntilUnpinned(t *testing.T) {
+func TestPin_ReachesADiskWhenItReturns(t *testing.T) {
 	meshtest.WithDisks(t, meshtest.DiskSetup{}, func(r *meshtest.Rotation) {
-		change := pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true})
-		if !slices.Equal(change.PinnedIn, []string{"nas-a:usb1"}) || len(change.Hints) > 0 {
-			t.Errorf("the result is %+v", change)
-		}
-		wantLatestPinnedIn(r.A, "tank", "usb1")
-		pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true, ForSeconds: 3600})
-		unpinLatest(r.A)
-		wantLatestPinnedIn(r.A)
+		pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: new(false)})
+		r.A.WantSynced()
+		wantLatestPinnedIn(r.A, "tank")
 
 		r.Usb1.Unmount(fs.ErrNotExist)
 		time.Sleep(time.Minute)
-		change = pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true})
-		if !strings.Contains(strings.Join(phrase.Strings(change.Warnings), "\n"), "does not cover nas-a:usb1") {
-			t.Errorf("without the disk, the result is %+v", change)
+		change := pinLatest(r.A, control.PinSnapshot{Share: "photos"})
+		if !slices.Contains(change.PinnedIn, "nas-a:usb1") || len(change.Hints)+len(change.Warnings) > 0 {
+			t.Errorf("the result is %+v", change)
+		}
+		r.PlugIn(r.Usb1)
+		time.Sleep(5 * time.Minute)
+		wantLatestPinnedIn(r.A, "tank", "usb1")
+	})
+}
+
+// hasFileWith reports whether a replica on holder has a snapshot in which a file has the given content.
+func hasFileWith(holder, source *meshtest.Member, share, file, content string) bool {
+	return slices.ContainsFunc(holder.Committed(source, share), func(s receive.Received) bool {
+		files, err := holder.Fake.FilesOf(s.UUID)
+		holder.Check(err)
+		return files[file] == content
+	})
+}
+
+// keepOnlyNewest makes retention delete every older snapshot of photos and photos/raw that has no pin.
+func keepOnlyNewest(a *meshtest.Member) {
+	for _, task := range []string{"photos-nas-b", "photos-raw-nas-b", "photos-nas-c", "photos-raw-nas-c"} {
+		a.SetKeep(task, 1, "1")
+	}
+}
+
+func writeState(a *meshtest.Member, content string) {
+	time.Sleep(time.Minute)
+	a.Write("photos", map[string]string{"state": content})
+	a.Write("photos/raw", map[string]string{"state": content})
+}
+
+func TestPin_ReachesAPlaceThatIsAwayWithItsParts(t *testing.T) {
+	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		protectTwice(a)
+		keepOnlyNewest(a)
+		away := f.Nodes[2]
+		away.Crash()
+		syncB := func() {
+			a.Check(a.API.Sync(a.Ctx(), control.SyncShares{To: "nas-b"}, func(control.Sync) error { return nil }))
+		}
+		writeState(a, "signed")
+		syncB()
+		pinLatest(a, control.PinSnapshot{Share: "photos"})
+		writeState(a, "later")
+		syncB()
+		away.Start()
+		time.Sleep(10 * time.Minute)
+		for _, content := range []string{"even later", "last"} {
+			writeState(a, content)
+			a.WantSynced()
+		}
+		time.Sleep(time.Minute)
+		for _, holder := range f.Nodes[1:] {
+			for _, share := range []string{"photos", "photos/raw"} {
+				if !hasFileWith(holder, a, share, "state", "signed") || !hasFileWith(holder, a, share, "state", "last") {
+					t.Errorf("%s lacks the pinned or the newest snapshot of %s", holder.Name, share)
+				}
+			}
 		}
 	})
 }
 
 //test:full
-func TestPin_NamesUnpinnedCopiesAndLeavesTheirOwnPins(t *testing.T) {
-	meshtest.WithRotation(t, func(r *meshtest.Rotation) {
-		change := pinLatest(r.A, control.PinSnapshot{Share: "photos"})
-		wantLatestPinnedIn(r.A, "tank")
-		if len(change.Hints) != 1 {
-			r.A.T.Fatalf("the hints are %q", change.Hints)
+func TestUnpin_ReachesTheTargetAfterAWeekAndSparesItsOwnPin(t *testing.T) {
+	meshtest.PairWithTask(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+		a.SetKeep(task, 1, "1")
+		write := func(content string) {
+			time.Sleep(time.Minute)
+			a.Write("photos", map[string]string{"state": content})
+			a.WantSynced()
+			time.Sleep(time.Minute)
 		}
-		words := strings.Fields(change.Hints[0].String())
-		pinLatest(r.Holder, control.PinSnapshot{Share: words[len(words)-2]})
-		pinLatest(r.A, control.PinSnapshot{Share: "photos", WithCopies: true})
-		if change := unpinLatest(r.A); len(change.Hints) != 1 {
-			r.A.T.Errorf("the result does not name the pinned copy: %+v", change)
+		write("both")
+		both := a.Pin("photos", 0)
+		b.Pin("photos@nas-a", 0)
+		write("source")
+		source := a.Pin("photos", 0)
+		write("newer")
+		for _, name := range []string{both, source} {
+			_, err := a.UnpinSnapshot(a.Ctx(), control.UnpinSnapshot{Share: "photos", Snapshot: name})
+			a.Check(err)
 		}
-		wantLatestPinnedIn(r.A, "usb1")
+		write("unpinned")
+		f.Advance(6 * 24 * time.Hour)
+		write("day 6")
+		if !hasFileWith(b, a, "photos", "state", "source") {
+			t.Error("the target gave up the pin within a week")
+		}
+		f.Advance(25 * time.Hour)
+		write("day 7")
+		if hasFileWith(b, a, "photos", "state", "source") || !hasFileWith(b, a, "photos", "state", "both") {
+			t.Error("after a week, the target must keep only the snapshot that it has pinned itself")
+		}
 	})
 }
 
@@ -111,14 +170,16 @@ func TestSnapshotCreate_SendsItsPartsToEveryPlace(t *testing.T) {
 	})
 }
 
-func TestPin_NamesThePlaceThatLacksTheSnapshot(t *testing.T) {
-	withHolders(t, func(_ *meshtest.Cluster, a *meshtest.Member) {
+func TestPin_SendsTheSnapshotToAPlaceThatLacksIt(t *testing.T) {
+	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
 		protectTwice(a)
 		a.Write("photos", map[string]string{"new": "only on nas-b"})
 		a.Check(a.API.Sync(a.Ctx(), control.SyncShares{To: "nas-b"}, func(control.Sync) error { return nil }))
+		a.Write("photos", map[string]string{"new": "later"})
 		change := pinLatest(a, control.PinSnapshot{Share: "photos"})
-		if len(change.Warnings) != 1 || !strings.Contains(change.Warnings[0].String(), "does not cover nas-c:tank") {
-			t.Errorf("the result is %+v", change)
+		time.Sleep(time.Minute)
+		if len(change.Warnings) > 0 || !hasFileWith(f.Nodes[2], a, "photos", "new", "only on nas-b") {
+			t.Errorf("nas-c lacks the snapshot; the result is %+v", change)
 		}
 	})
 }

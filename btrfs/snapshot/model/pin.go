@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"btrmesh/btrfs"
 )
 
 // PinKind is the origin of a pin. A snapshot has at most one pin of each kind.
@@ -12,6 +14,7 @@ type PinKind string
 // The kinds of pin. The values are stored.
 const (
 	PinManual   PinKind = "manual"
+	PinSource   PinKind = "source"   // on a replica: follows a PinManual on its source
 	PinGuard    PinKind = "guard"    // set by the mass-change guard
 	PinPath     PinKind = "path"     // set when its path is printed; it stops only retention
 	PinUndo     PinKind = "undo"     // a restore of files has overwritten its state
@@ -24,6 +27,9 @@ type Pin struct {
 	Note      string    `json:"note,omitempty"`
 	CreatedAt time.Time `json:"created_at"`
 	Until     time.Time `json:"until,omitzero"` // zero: until it is removed
+
+	Local bool       `json:"local,omitempty"` // of a PinManual: it does not travel to the places
+	Pool  btrfs.UUID `json:"pool,omitzero"`   // of a PinSource: the source's pool, which alone can remove it
 
 	// Only a PinGuard has these fields.
 	Files int64 `json:"files,omitempty"` // in the snapshot
@@ -50,6 +56,25 @@ const (
 // SavesState reports whether p keeps the state that a rollback or failback has replaced.
 func (p Pin) SavesState() bool {
 	return strings.HasPrefix(p.Note, NoteSavedState) || strings.HasPrefix(p.Note, NoteInterruptedState)
+}
+
+// Travels reports whether the places of a source snapshot get p too.
+func (p Pin) Travels() bool { return p.Kind == PinManual && !p.Local && !p.SavesState() }
+
+// IsOwners reports whether an owner set p, here or on the source.
+func (p Pin) IsOwners() bool { return p.Kind == PinManual || p.Kind == PinSource }
+
+// EndsBefore reports whether p expires earlier than other.
+func (p Pin) EndsBefore(other Pin) bool {
+	return !p.Until.IsZero() && (other.Until.IsZero() || p.Until.Before(other.Until))
+}
+
+// OwnersPin returns a pin that an owner has set on s, here or on the source.
+func (s Snapshot) OwnersPin() (Pin, bool) {
+	if pin, isPinned := s.Pin(PinManual); isPinned {
+		return pin, true
+	}
+	return s.Pin(PinSource)
 }
 
 // HasExpired reports whether p has ended. A pin with an unacknowledged alarm never does.

@@ -210,6 +210,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
 		Capture: s.Source.Capture, CaptureAnew: s.Source.CaptureAnew, Send: s.Source.SendWithParts, Forecast: forecast,
+		RequestRuns: s.Source.RequestWithParts,
 	})
 	s.Tasks = tasks.New(tasks.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,

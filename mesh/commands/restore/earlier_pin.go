@@ -28,7 +28,9 @@ func (o *Order) PinMovedFiles(ctx context.Context, notices []finding.Notice) (re
 		return nil
 	}
 	now := o.Now()
-	pin := model.Pin{Kind: model.PinManual, Note: "may have files that the recovery lacks", CreatedAt: now, Until: now.Add(movedPinDuration)}
+	pin := model.Pin{
+		Kind: model.PinManual, Note: "may have files that the recovery lacks", CreatedAt: now, Until: now.Add(movedPinDuration), Local: true,
+	}
 	isDone := map[btrfs.UUID]bool{}
 	for _, n := range notices {
 		moved := n.MovedFiles()

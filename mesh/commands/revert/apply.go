@@ -28,7 +28,7 @@ const savedPinDuration = 30 * 24 * time.Hour
 
 // SavedPin returns the pin for the state that a plan replaces.
 func (svc *Service) SavedPin(p *Plan) model.Pin {
-	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + string(p.Kind), CreatedAt: svc.Now()}
+	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + string(p.Kind), CreatedAt: svc.Now(), Local: true}
 	if p.Folder != "" {
 		pin.Note = noteSavedFolder + p.Folder
 	}

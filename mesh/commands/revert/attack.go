@@ -55,7 +55,7 @@ func (a *Attempt) countAltered(ctx context.Context) error {
 
 // baselinePin keeps the first snapshot after the rollback of an attack, for changeSinceReversal.
 func baselinePin(now time.Time) model.Pin {
-	return model.Pin{Kind: model.PinManual, Note: "to notice a further attack", CreatedAt: now, Until: now.Add(model.IncidentGap)}
+	return model.Pin{Kind: model.PinManual, Note: "to notice a further attack", CreatedAt: now, Until: now.Add(model.IncidentGap), Local: true}
 }
 
 // CountLost counts the files of a snapshot that a subvolume lacks or has changed and, if there are any, all of its files.

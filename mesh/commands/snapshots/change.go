@@ -29,7 +29,9 @@ type Change struct {
 	Snapshots  []string
 	Unchanged  bool
 	Pin        *model.Pin
-	Copies     []Copy       // of a share's snapshot in its places, except those that the change has unpinned
+	Copies     []Copy       // of a share's snapshot in its places, except those that a new pin covers
+	Reached    []state.Task // their next runs bring a new pin to their places
+	Removed    []model.Pin  // by Unpin
 	Gaps       []model.Gap  // the places that the change does not cover
 	Objections []Objection  // to a deletion
 	Loss       loss.Account // of a deletion
@@ -134,6 +136,10 @@ func (svc *Service) Create(ctx context.Context, s Subject, terms *PinTerms) (Cha
 			return Change{}, err
 		}
 		existed := slices.ContainsFunc(before, func(item catalog.Item) bool { return item.Local == snap.UUID })
-		return Change{Snapshots: []string{snap.Name}, Unchanged: existed, Pin: pin}, nil
+		change := Change{Snapshots: []string{snap.Name}, Unchanged: existed, Pin: pin}
+		if pin != nil {
+			change.Reached = seq.Filter(enabled, svc.carriesPins)
+		}
+		return change, nil
 	})
 }

@@ -264,9 +264,8 @@ func (s *survey) readPool(ctx context.Context, histories []*history) error {
 // put appends a snapshot that has exactly one copy.
 func (at *shelf) put(s Snapshot) {
 	held := s.Copies[0]
-	isOwners := func(p model.Pin) bool { return p.Kind == model.PinManual }
 	at.Points = append(at.Points, loss.Point{
-		Origin: s.Origin, Name: s.Name, Taken: s.Taken, IsPinned: slices.ContainsFunc(held.Pins, isOwners),
+		Origin: s.Origin, Name: s.Name, Taken: s.Taken, IsPinned: slices.ContainsFunc(held.Pins, model.Pin.IsOwners),
 		IsIntact: held.Problem == "" && cmp.Or(held.Condition, model.Intact) == model.Intact, State: s.state, Repeats: s.repeats,
 	})
 	at.keptBy = append(at.keptBy, held.KeptBy)

@@ -3,14 +3,15 @@ package snapshots
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
+	"btrmesh/state"
 )
 
 // PinRequest asks for a pin on one snapshot.
@@ -18,7 +19,7 @@ type PinRequest struct {
 	PinTerms
 	Snapshot   string        // a name or a time
 	Kind       model.PinKind // model.PinManual or model.PinPath
-	WithCopies bool          // also in the disks and vaults of this appliance
+	WithCopies bool          // for a share, also in its places
 }
 
 // Pin pins a snapshot in the pool of s.
@@ -32,6 +33,7 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req PinRequest) (Change,
 		if err != nil {
 			return Change{}, err
 		}
+		pin.Local = pin.Kind == model.PinManual && (!req.WithCopies || s.Replica != nil)
 		old, _ := item.Pin(pin.Kind)
 		pin.Note = cmp.Or(pin.Note, old.Note)
 		if pin.Kind == model.PinPath && old.Until.After(pin.Until) { // another reader relies on it
@@ -42,36 +44,48 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req PinRequest) (Change,
 			return Change{}, err
 		}
 		change.Pin = &pin
-		change.Gaps = append(change.Gaps, svc.placesWithout(s, change)...)
-		for i, c := range change.Copies {
-			hasOwnPin := c.IsPinnedAsLongAs(pin) && !c.hasPin(old)
-			if !req.WithCopies || c.Holder != svc.Me || hasOwnPin {
-				continue
-			}
-			if err := svc.changeCopy(ctx, c, func(in *catalog.Pool) error { return in.AddPin(c.local, pin) }); err != nil {
-				change.Gaps = append(change.Gaps, model.Gap{Appliance: svc.Name(), Pool: c.Pool, Reason: err.Error()})
-				continue
-			}
-			change.Copies[i].Pins = append(seq.Filter(c.Pins, func(own model.Pin) bool { return own.Kind != pin.Kind }), pin)
+		if !pin.Travels() {
+			return Change{Snapshots: change.Snapshots, Pin: &pin}, nil
 		}
-		return change, nil
+		change = svc.withReach(change, s, item, list)
+		return change, svc.RequestRuns(change.Reached)
 	})
 }
 
-// placesWithout returns the places of s that are known to lack the snapshot of a change.
-func (svc *Service) placesWithout(s Subject, change Change) (lacking []model.Gap) {
-	for _, t := range s.Tasks {
-		place := model.Gap{Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool, Reason: "it has no copy of this snapshot"}
-		hasCopy := slices.ContainsFunc(change.Copies, func(c Copy) bool { return c.Holder == t.Target && c.Pool == t.TargetPool })
-		isUnknown := slices.ContainsFunc(change.Gaps, func(g model.Gap) bool { return g.Appliance == place.Appliance && g.Pool == place.Pool })
-		if t.Enabled && !t.LocalOnly && !hasCopy && !isUnknown {
-			lacking = append(lacking, place)
+// withReach sorts the places of s into those that the pin of a change reaches, the copies that need a pin of their own,
+// and the places that cannot get the snapshot. list has the local snapshots, oldest first.
+func (svc *Service) withReach(change Change, s Subject, item catalog.Item, list []catalog.Item) Change {
+	silent := change.Gaps
+	change.Gaps = nil
+	later := list[slices.IndexFunc(list, func(other catalog.Item) bool { return other.Local == item.Local })+1:]
+	for _, t := range seq.Filter(s.Tasks, svc.carriesPins) {
+		place := model.Gap{
+			Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool, Reason: "it lacks this snapshot, and already has a newer one",
 		}
+		isThere := func(c Copy) bool { return c.Holder == t.Target && c.Pool == t.TargetPool }
+		isSilent := slices.ContainsFunc(silent, func(g model.Gap) bool { return g.Appliance == place.Appliance && g.Pool == place.Pool })
+		isPast := slices.ContainsFunc(later, func(other catalog.Item) bool { return other.Origin == t.Base })
+		if isPast && !isSilent && !slices.ContainsFunc(change.Copies, isThere) {
+			change.Gaps = append(change.Gaps, place)
+			continue
+		}
+		change.Reached = append(change.Reached, t)
+		change.Copies = slices.DeleteFunc(change.Copies, isThere)
 	}
-	return lacking
+	change.Copies = slices.DeleteFunc(change.Copies, func(c Copy) bool { return c.isPinnedAsLongAs(*change.Pin) })
+	return change
 }
 
-// Unpin removes all pins from a snapshot in the pool of s, and those that its parts and copies got together with it.
+// carriesPins reports whether the next run of t brings the pins of its share to a place that follows them.
+func (svc *Service) carriesPins(t state.Task) bool {
+	if !t.Enabled || t.LocalOnly {
+		return false
+	}
+	return strings.TrimPrefix(svc.Peers.Get(t.Target).Info.Version, "v") != "1.3.0" // that release pins only new snapshots
+}
+
+// Unpin removes all pins from a snapshot in the pool of s, and those that its parts got together with it. The places of
+// a share follow after catalog.PinGrace.
 func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
 		item, change, err := svc.findWithCopies(ctx, s, list, snapshot, withOperands(hint.SnapshotUnpin))
@@ -79,10 +93,7 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 			return Change{}, err
 		}
 		change.Unchanged = len(item.Pins) == 0
-		pin, _ := item.Pin(model.PinManual)
-		gotSamePin := func(c Copy) bool { return c.Holder == svc.Me && c.hasPin(pin) }
-		released := seq.Filter(change.Copies, gotSamePin)
-		change.Copies = slices.DeleteFunc(slices.Clone(change.Copies), gotSamePin)
+		change.Removed = item.Pins
 		if dry {
 			return change, nil
 		}
@@ -92,11 +103,6 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 		if s.Replica == nil { // first, so that a repeated command still finds the pin of the share
 			if err := svc.Catalog.In(pool).UnpinSavedParts(ctx, item.Entry); err != nil {
 				return Change{}, err
-			}
-		}
-		for _, c := range released {
-			if err := svc.changeCopy(ctx, c, func(in *catalog.Pool) error { return in.RemovePin(c.local, pin.Kind) }); err != nil {
-				return Change{}, fmt.Errorf("unpin the copy in %s: %w", c.Pool, err)
 			}
 		}
 		return change, svc.Catalog.In(pool).Unpin(item.Local)
@@ -124,25 +130,7 @@ func (svc *Service) findWithCopies(
 	return item, change, nil
 }
 
-// changeCopy opens the disk or vault of a copy on this appliance.
-func (svc *Service) changeCopy(ctx context.Context, c Copy, do func(*catalog.Pool) error) error {
-	pool, leave, err := svc.Pools.Writable(ctx, c.poolUUID, c.Pool)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	return do(svc.Catalog.In(pool))
-}
-
-// hasPin reports whether the command that set pin has also pinned c.
-func (c Copy) hasPin(pin model.Pin) bool {
-	return slices.ContainsFunc(c.Pins, func(own model.Pin) bool { return own.Kind == pin.Kind && own.CreatedAt.Equal(pin.CreatedAt) })
-}
-
-// IsPinnedAsLongAs reports whether c has a pin of the same kind that ends no earlier.
-func (c Copy) IsPinnedAsLongAs(pin model.Pin) bool {
-	return slices.ContainsFunc(c.Pins, func(own model.Pin) bool {
-		endsEarlier := !own.Until.IsZero() && (pin.Until.IsZero() || own.Until.Before(pin.Until))
-		return own.Kind == pin.Kind && !endsEarlier
-	})
+// isPinnedAsLongAs reports whether c has a pin of the same kind that ends no earlier.
+func (c Copy) isPinnedAsLongAs(pin model.Pin) bool {
+	return slices.ContainsFunc(c.Pins, func(own model.Pin) bool { return own.Kind == pin.Kind && !own.EndsBefore(pin) })
 }

@@ -216,7 +216,7 @@ func lossesOf(subjects []subject, subvolumes []btrfs.PrivateSubvolume, elsewhere
 			if newest[e.Lineage] == snap.id && !survives(e) {
 				add(LastCopy, "")
 			}
-			manual, isPinned := e.Pin(model.PinManual)
+			manual, isPinned := e.OwnersPin()
 			if _, isGuarded := e.Pin(model.PinGuard); isPinned || isGuarded {
 				add(PinnedSnapshot, manual.Note)
 			}

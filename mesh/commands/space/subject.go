@@ -205,7 +205,7 @@ func snapshotsOf(removal catalog.Plan, tasks []state.Task) []snapshot {
 }
 
 func reasonFor(item catalog.Item, isUnsent bool) Reason {
-	manual, isPinned := item.Pin(model.PinManual)
+	manual, isPinned := item.OwnersPin()
 	_, isGuarded := item.Pin(model.PinGuard)
 	switch {
 	case isPinned && manual.SavesState():

@@ -141,7 +141,7 @@ func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []dig
 			return err
 		}
 		event.ReplicaRepaired(r.Address, r.Pool.Name, repaired.Dir, done.Files, done.FetchedBytes).Publish(svc.Log)
-		if pin, pinned := damaged.Pin(model.PinManual); pinned { // the operator meant the state, not the copy
+		for _, pin := range seq.Filter(damaged.Pins, model.Pin.IsOwners) { // the operator meant the state, not the copy
 			if err := svc.Catalog.In(pool).AddPin(repaired.UUID, pin); err != nil {
 				return err
 			}

@@ -50,9 +50,10 @@ type PinKind string
 // The kinds of pin.
 const (
 	PinManual PinKind = "manual"
-	PinGuard  PinKind = "guard" // set by the mass-change guard
-	PinUndo   PinKind = "undo"  // set before a restore overwrites files
-	PinPath   PinKind = "path"  // set when its path is printed; it stops only retention
+	PinSource PinKind = "source" // on a replica: follows a PinManual on its source
+	PinGuard  PinKind = "guard"  // set by the mass-change guard
+	PinUndo   PinKind = "undo"   // set before a restore overwrites files
+	PinPath   PinKind = "path"   // set when its path is printed; it stops only retention
 
 	// PinBaseline marks a snapshot with which the guard compares new ones. It stops only retention.
 	PinBaseline PinKind = "baseline"
@@ -91,14 +92,14 @@ type CreateSnapshot struct {
 	PinTerms
 }
 
-// PinSnapshot pins the local copy of a snapshot, which is given by name or time.
+// PinSnapshot pins a local snapshot, which is given by name or time.
 type PinSnapshot struct {
 	Share    string `json:"-" query:"share"`
 	Snapshot string `json:"snapshot"`
 	ForPath  bool   `json:"for_path,omitempty"` // set a PinPath instead of a PinManual
 	PinTerms
 
-	WithCopies bool `json:"with_copies,omitempty"` // for a share, also pin in the disks and vaults of this appliance
+	WithCopies *bool `json:"with_copies,omitempty"` // for a share, also pin it in every place; nil means true
 }
 
 // UnpinSnapshot removes all pins from the local copy of a snapshot.
@@ -127,7 +128,7 @@ type SnapshotChange struct {
 	Warnings  []phrase.Text `json:"warnings,omitempty"`
 	Hints     hint.List     `json:"hints,omitempty"` // commands that pin or unpin the snapshot on the targets too
 	Plan      *Plan         `json:"plan,omitempty"`
-	PinnedIn  []string      `json:"pinned_in,omitempty"` // the places whose copies are pinned too, as APPLIANCE:POOL
+	PinnedIn  []string      `json:"pinned_in,omitempty"` // the places that get the pin with their next run, as APPLIANCE:POOL
 
 	History *HistoryChange `json:"history,omitempty"` // of a deletion
 }

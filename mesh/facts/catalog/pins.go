@@ -47,28 +47,6 @@ func withoutKind(list []model.Pin, kind model.PinKind) []model.Pin {
 	return slices.DeleteFunc(list, func(pin model.Pin) bool { return pin.Kind == kind })
 }
 
-// transitPinDuration is how long a copy is pinned so that the rest of its state can arrive and a guard can judge it.
-const transitPinDuration = 7 * 24 * time.Hour
-
-// PinForCopy returns the pin that a copy of a source snapshot needs in order to outlast the retention of its place: the
-// owner's pin, or a temporary one if the owner or the guard has pinned any snapshot that was taken together with it.
-func (p *Pool) PinForCopy(ctx context.Context, snapshot btrfs.UUID) (_ model.Pin, isNeeded bool, _ error) {
-	r, err := p.readSource(ctx)
-	if err != nil {
-		return model.Pin{}, false, err
-	}
-	isOwners := func(pin model.Pin) bool { return pin.Kind == model.PinManual && !pin.SavesState() }
-	if i := slices.IndexFunc(r.pins[snapshot], isOwners); i >= 0 {
-		return r.pins[snapshot][i], true, nil
-	}
-	hasOwnersPin := func(other btrfs.UUID) bool { return slices.ContainsFunc(r.pins[other], isOwners) }
-	if !r.protected.setHasPin(snapshot, model.PinGuard) && !slices.ContainsFunc(r.protected.nesting.together[snapshot], hasOwnersPin) {
-		return model.Pin{}, false, nil
-	}
-	now := r.clock.Now
-	return model.Pin{Kind: model.PinManual, Note: "pinned during the failover", CreatedAt: now, Until: now.Add(transitPinDuration)}, true, nil
-}
-
 // AddPin durably pins a snapshot, given its local UUID, and replaces any pin of the same kind. It fails
 // if the snapshot is gone.
 func (p *Pool) AddPin(snapshot btrfs.UUID, pin model.Pin) error {

@@ -119,6 +119,7 @@ func (s *sending) locateReplica(ctx context.Context) error {
 			Hint(hint.ReplicaRepair.For(s.task.Share))
 	}
 	s.received = newest
+	s.relayed = entries
 	s.share = btrfs.Share{
 		Name: s.task.Share, Path: replica.Path, ID: newest.Received.ID, UUID: newest.Local, ReadOnly: true, Received: true, Referenced: -1,
 	}

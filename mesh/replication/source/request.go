@@ -2,6 +2,8 @@ package source
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/state"
@@ -16,6 +18,29 @@ func (svc *Service) RequestRun(name string, base btrfs.UUID) error {
 				t.RunRequested = svc.Now()
 			}
 		})
+	})
+}
+
+// RequestWithParts requests runs of tasks, and of those that copy their parts to the same places.
+func (svc *Service) RequestWithParts(tasks []state.Task) error {
+	defer svc.WakeUp()
+	return svc.Store.Update(func(tx *state.Tx) error {
+		all, err := tx.Tasks()
+		if err != nil {
+			return fmt.Errorf("read tasks: %w", err)
+		}
+		for _, other := range all {
+			goesAlong := func(t state.Task) bool {
+				return t.Name == other.Name || takesTogether(t, other, strings.HasPrefix(other.Share, t.Share+"/"))
+			}
+			if !other.Enabled || !slices.ContainsFunc(tasks, goesAlong) {
+				continue
+			}
+			if err := tx.ChangeTask(other.Name, func(t *state.Task) { t.RunRequested = svc.Now() }); err != nil {
+				return fmt.Errorf("request a run of %s: %w", other.Name, err)
+			}
+		}
+		return nil
 	})
 }
 

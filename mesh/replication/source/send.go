@@ -34,7 +34,9 @@ type sending struct {
 
 	pool       *pools.Pool
 	share      btrfs.Share
-	received   catalog.Entry    // the snapshot that a relay or restore sends; otherwise zero
+	received   catalog.Entry   // the snapshot that a relay or restore sends; otherwise zero
+	relayed    []catalog.Entry // the snapshots of the replica that has received
+	pins       catalog.TravellingPins
 	here       []btrfs.Snapshot // all source snapshots in the pool
 	offered    []btrfs.UUID     // candidate parents named in the offer
 	foreign    []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
@@ -154,6 +156,7 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if err := s.freeze(ctx); err != nil {
 		return err
 	}
+	s.readPins(ctx)
 	d, err := s.negotiate(ctx)
 	if err != nil {
 		return err

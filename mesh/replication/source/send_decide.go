@@ -18,6 +18,9 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if s.changed, err = s.generation(ctx); err != nil {
 		return plan.Decision{}, err
 	}
+	if err := s.enqueuePinned(ctx); err != nil {
+		return plan.Decision{}, err
+	}
 	if s.here, err = s.relevantSnapshots(ctx); err != nil {
 		return plan.Decision{}, fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
 	}

@@ -29,6 +29,7 @@ func (s toPool) ask(ctx context.Context, open []state.Run) (have wire.Have, err 
 	for _, rec := range open[:min(len(open), wire.MaxOpen)] {
 		offer.Open = append(offer.Open, rec.Number)
 	}
+	offer.Pins = s.pins.Stated
 	offer.Known = s.offered
 	offer.Relatives = s.relatives.origins()
 	record, err := shares.Get(s.svc.Store, s.task)

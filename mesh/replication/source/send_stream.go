@@ -134,9 +134,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 	} else if s.asOf.After(s.snap.Time) { // it was taken for another place, or has waited
 		begin.AsOf = s.asOf
 	}
-	if err := s.addPin(ctx, &begin); err != nil { // unreadable pins stop retention, but not runs
-		s.svc.Log.Warn("pin not sent", "task", s.task.Name, "snapshot", s.snap.Name, "err", err)
-	}
+	s.addPin(&begin)
 	err = s.out.Begin(ctx, begin)
 	if err != nil {
 		return 0, err

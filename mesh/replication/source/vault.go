@@ -31,6 +31,7 @@ func (v *toVault) ask(ctx context.Context, _ []state.Run) (have wire.Have, err e
 	if v.session, err = v.svc.VaultJobs.Begin(ctx, v.task); err != nil {
 		return wire.Have{}, err
 	}
+	v.session.FollowPins(v.pins.Stated)
 	return v.session.Have(), nil
 }
 

@@ -1,23 +1,21 @@
 package target
 
 import (
-	"strings"
-	"time"
-	"unicode"
-
 	"btrmesh/btrfs/receive"
-	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/stream/wire"
 )
 
-// pinCopy gives a committed snapshot the pin that the source has announced, if any.
-func (r *receiving) pinCopy(got receive.Received) error {
-	if !r.begin.Pinned {
-		return nil
+// followPins gives snapshots of the replica the pins that the source has stated. A failure stops retention, but not the run.
+func (r *receiving) followPins(snapshots ...receive.Received) {
+	stated := r.offer.Pins
+	if b := r.begin; stated.Pool.IsZero() && b.Pinned { // release 1.3.0 states only the pin of a new snapshot
+		stated.List = []wire.Pin{{Snapshot: b.Snapshot, Note: b.PinNote, Seconds: b.PinSeconds}}
 	}
-	words := strings.FieldsFunc(r.begin.PinNote, func(c rune) bool { return !unicode.IsPrint(c) }) // terminals show the note
-	pin := model.Pin{Kind: model.PinManual, Note: strings.Join(words, " "), CreatedAt: r.svc.Now()}
-	if r.begin.PinSeconds > 0 {
-		pin.Until = pin.CreatedAt.Add(time.Duration(r.begin.PinSeconds) * time.Second)
+	if r.isExpected() || (len(stated.List) == 0 && !stated.Complete) {
+		return
 	}
-	return r.svc.Catalog.In(r.pool).AddPin(got.UUID, pin)
+	if err := r.svc.Catalog.In(r.pool).FollowPins(snapshots, stated); err != nil {
+		r.lacksPins = true
+		r.svc.Log.Warn("pins not stored", "task", r.offer.Task, "err", err)
+	}
 }

@@ -19,7 +19,7 @@ import (
 // reviewed it.
 func (r *receiving) prune(ctx context.Context) error {
 	replica, err := r.svc.Guard.Review(ctx, r.pool, r.replicaID())
-	if err != nil || len(replica.Snapshots) == 0 {
+	if err != nil || len(replica.Snapshots) == 0 || r.lacksPins {
 		return err
 	}
 	keep, err := plan.ParseKeep(r.offer.Keep)

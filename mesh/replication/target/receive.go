@@ -45,6 +45,7 @@ type receiving struct {
 	foreign btrfs.UUID          // the receive.Subject.Foreign of the received snapshot
 
 	relatives []relative // see findRelatives
+	lacksPins bool       // see followPins
 }
 
 // Receive serves one run of a source.
@@ -141,6 +142,7 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	if no := a.judge(r.replica); no != nil {
 		return no
 	}
+	r.followPins(r.replica.Snapshots...)
 	defer r.releaseRelatives(nil)
 	have, err := r.have(ctx)
 	if err != nil {
@@ -337,9 +339,7 @@ func (r *receiving) receive(ctx context.Context) error {
 		return err
 	}
 	r.label(got)
-	if err := r.pinCopy(got); err != nil { // the snapshot is committed, and stays pinned on the source
-		r.svc.Log.Warn("pin not stored", "task", r.offer.Task, "snapshot", got.Dir, "err", err)
-	}
+	r.followPins(got)
 	if err := r.settlePromotion(ctx); err != nil {
 		return err
 	}

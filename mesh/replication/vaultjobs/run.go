@@ -32,6 +32,9 @@ type Session struct {
 	entries []catalog.Entry // of the replica, oldest first
 	keep    string          // as in wire.Have
 
+	pins      wire.Pins // see FollowPins
+	lacksPins bool
+
 	unthinned model.Unthinned
 }
 
@@ -82,6 +85,16 @@ func (s *Session) Have() wire.Have {
 		}
 	}
 	return have
+}
+
+// FollowPins gives the replica the pins of its share, now and after Store. A failure stops retention, but not the run.
+func (s *Session) FollowPins(stated wire.Pins) {
+	s.pins = stated
+	replica, _ := s.vault.Replica(s.task.Replica())
+	if err := s.svc.Catalog.In(s.vault.Pool()).FollowPins(replica.Snapshots, stated); err != nil {
+		s.lacksPins = true
+		s.svc.Log.Warn("pins not stored", "task", s.task.Name, "err", err)
+	}
 }
 
 // IsDamaged reports whether the newest snapshot needs a successor even if the share is unchanged.
@@ -157,6 +170,7 @@ func (s *Session) Store(ctx context.Context, u Upload) error {
 		return err
 	}
 	s.svc.shortages.Clear(s.route())
+	s.FollowPins(s.pins)
 	return s.index(got, u.AsOf)
 }
 
@@ -176,7 +190,7 @@ func (s *Session) subjectOf(u Upload) receive.Subject {
 
 // applyRetention applies the task's retention although its run has failed, and reports whether that deleted snapshots.
 func (s *Session) applyRetention(ctx context.Context) (hasDeleted bool, err error) {
-	if len(s.entries) == 0 {
+	if len(s.entries) == 0 || s.lacksPins {
 		return false, nil
 	}
 	newest := s.entries[len(s.entries)-1]
@@ -195,6 +209,9 @@ func (s *Session) Tidy(ctx context.Context) error {
 		if err := s.svc.reassess(ctx, s.vault, s.task.Replica()); err != nil {
 			return err
 		}
+	}
+	if s.lacksPins {
+		return nil
 	}
 	return s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)
 }

@@ -1,12 +1,10 @@
 package apiview
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
@@ -17,7 +15,6 @@ import (
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/facts/catalog"
-	"btrmesh/mesh/facts/lifecycle"
 )
 
 // Snapshots renders a list of snapshots.
@@ -79,32 +76,14 @@ func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.S
 	return shown
 }
 
-// PinHints returns, for each target of a local share, the command that pins a snapshot there.
-func (svc *Service) PinHints(share btrfs.UUID, snapshot string, terms control.PinTerms) (hints hint.List) {
-	inv := svc.Inventory.Current()
-	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
-		if t.Share.Subvolume != share || t.Kind != lifecycle.Replicate || !t.Phase.Runs() {
-			continue
-		}
-		replica, _ := inv.Copy(t.Route())
-		address := cmp.Or(replica.Address, t.ShareName+"@"+svc.Name())
-		if _, isVault := model.VaultOf(t.TargetPool); isVault { // the short address is ambiguous once a second vault has a copy
-			address = strings.TrimSuffix(address, ":"+t.TargetPool) + ":" + t.TargetPool
-		}
-		hints = append(hints, svc.On(t.Target, pinCommand(address, snapshot, terms)))
-	}
-	return hints
-}
-
-// PinChange renders a new pin, with the commands that extend it to the other copies of its snapshot.
+// PinChange renders a new pin, with the commands that extend it to the copies that it does not reach.
 func (svc *Service) PinChange(subject string, c snapshots.Change, terms control.PinTerms) control.SnapshotChange {
 	shown := svc.SnapshotChange(subject, c)
+	for _, t := range c.Reached {
+		shown.PinnedIn = append(shown.PinnedIn, svc.Peers.NameOf(t.Target)+":"+t.TargetPool)
+	}
 	for _, held := range c.Copies {
-		if held.IsPinnedAsLongAs(*c.Pin) {
-			shown.PinnedIn = append(shown.PinnedIn, svc.Peers.NameOf(held.Holder)+":"+held.Pool)
-		} else {
-			shown.Hints = append(shown.Hints, svc.On(held.Holder, pinCommand(held.Replica, c.Snapshots[0], terms)))
-		}
+		shown.Hints = append(shown.Hints, svc.On(held.Holder, pinCommand(held.Replica, c.Snapshots[0], terms)))
 	}
 	for _, gap := range c.Gaps {
 		shown.Warnings = append(shown.Warnings, phrase.Sprintf("the pin does not cover %s: %s", phrase.Place(gap.Appliance, gap.Pool), gap.Reason))
@@ -112,18 +91,24 @@ func (svc *Service) PinChange(subject string, c snapshots.Change, terms control.
 	return shown
 }
 
-// UnpinChange renders the removal of a pin, with the commands that remove those of the snapshot's copies.
+// UnpinChange renders the removal of a pin, with the commands that remove those that the places have set themselves.
 func (svc *Service) UnpinChange(subject string, c snapshots.Change) control.SnapshotChange {
 	shown := svc.SnapshotChange(subject, c)
+	for _, pin := range c.Removed {
+		switch {
+		case pin.Kind == model.PinSource:
+			shown.Warnings = append(shown.Warnings, "if the snapshot is still pinned on its source, the next run pins it here again")
+		case pin.Travels() && len(c.Copies) > 0:
+			shown.Warnings = append(shown.Warnings,
+				phrase.Sprintf("its copies stay pinned for up to %d more days", catalog.PinGrace/(24*time.Hour)))
+		}
+	}
 	for _, held := range c.Copies {
 		if slices.ContainsFunc(held.Pins, func(p model.Pin) bool { return p.Kind == model.PinManual }) {
 			shown.Warnings = append(shown.Warnings,
-				phrase.Sprintf("its copy in %s stays pinned", phrase.Place(svc.Peers.NameOf(held.Holder), held.Pool)))
+				phrase.Sprintf("its copy in %s has a pin of its own", phrase.Place(svc.Peers.NameOf(held.Holder), held.Pool)))
 			shown.Hints = append(shown.Hints, svc.On(held.Holder, hint.SnapshotUnpin.For(held.Replica, c.Snapshots[0])))
 		}
-	}
-	for _, gap := range c.Gaps {
-		shown.Warnings = append(shown.Warnings, phrase.Sprintf("any pin in %s stays: %s", phrase.Place(gap.Appliance, gap.Pool), gap.Reason))
 	}
 	return shown
 }

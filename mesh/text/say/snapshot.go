@@ -26,6 +26,8 @@ func (s Style) Pin(p control.Pin) string {
 		text = "kept to undo a restore"
 	case control.PinPath:
 		text = "path in use"
+	case control.PinSource:
+		text = "pinned by its source"
 	case control.PinManual:
 	}
 	if !p.Until.IsZero() {

@@ -377,6 +377,11 @@ func (s *sim) unpinAll() bool {
 			subject = s.disks.address(v)
 		}
 		s.must(s.run(v.on, "snapshot", "unpin", subject, v.snapshotName()))
+		for _, held := range s.disks.byName() { // the places follow their source only after a week
+			if v.Replica == "" && held.Replica != "" && held.reachable() && held.snapshotName() == v.snapshotName() {
+				s.try(held.on, "snapshot", "unpin", s.disks.address(held), held.snapshotName())
+			}
+		}
 	}
 	return true
 }
