@@ -45,6 +45,9 @@ type Replica struct {
 	Repairable bool `cbor:"70,keyasint,omitzero"`
 	// Heir may read a relayed replica, because it replaces the appliance whose share that is.
 	Heir certs.ID `cbor:"80,keyasint,omitzero"`
+
+	ScrubbedAt     time.Time `cbor:"161,keyasint,omitzero"` // when the data of all its snapshots was last read
+	ChecksumErrors uint64    `cbor:"162,keyasint,omitzero"` // the count of its pool that this read accounts for
 }
 
 // MayBeDamaged reports whether damage that verification found may affect the snapshot

@@ -19,7 +19,7 @@ func (f *fake) verify(_ context.Context, r control.Verify, send func(control.Ver
 		return send(o)
 	case r.Cancel:
 		return problem.Fail(problem.CodeNotRunning, "task", "the verification of "+r.Share)
-	case r.Deep, r.Share == "photos":
+	case *r.Deep, r.Share == "photos":
 		o.DoneBytes, o.BytesPerSecond = 12*gib, new(float64(113*mib))
 		if err := send(o); err != nil {
 			return err

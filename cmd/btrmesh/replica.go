@@ -179,6 +179,10 @@ func runReplicaRepair(s *session) error {
 	switch {
 	case err != nil || s.json || v == nil:
 		return err
+	case v.Repair.Files == 0 && len(v.Spoilt) > 0:
+		return s.block(append([]string{"✓ " + withNested(done) + " counts as a copy."}, warningLines(v.Spoilt, "")...)...)
+	case v.Compared == "":
+		return s.say("✓ %s needs no repair: all snapshots are readable. Its source is offline, so none was compared.", withNested(done))
 	case v.Repair.Files == 0:
 		return s.say("✓ %s needs no repair: snapshot %s equals the source.", withNested(done), v.Compared)
 	}

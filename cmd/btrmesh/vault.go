@@ -32,7 +32,7 @@ func vaultCommand() command {
 				sshKeyFlag(),
 				hostKeyFlag(),
 				flagKeyFile.define("read the recovery key from `FILE`, or create FILE with a new key; this confirms the key"),
-				flagReadData.define("let scheduled checks download everything, which a bucket's provider bills"),
+				flagReadData.define("let scheduled checks read all data, in parts; on except for a bucket, whose provider bills that"),
 				flagTakeOver.define("open a vault that another appliance writes, which then stops"),
 			},
 			help: commandDoc{

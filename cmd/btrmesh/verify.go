@@ -11,22 +11,22 @@ func verifyCommand() command {
 	return leaf{
 		name: "verify", args: []string{"[SHARE]"}, slow: true, run: runVerify,
 		flags: append([]cli.Flag{
-			flagDeep.define("for a replica, also compare its files with the source, as always happens for a share"),
+			flagDeep.defineTrue("read the files of a replica, instead of only the records of its snapshots"),
 			flagCancel.define("cancel the running verification or repair"),
 		}, verifyScopeFlags()...),
 		help: commandDoc{
 			summary: "Prove that the copies of a share are intact, in all places",
-			details: "On the source, each appliance, disk and vault reads the newest snapshot of its copy, and compares it with the share's. " +
-				"That downloads the snapshot from a vault. On a target, SHARE is a replica: without --deep, it checks only that each " +
-				"snapshot is as it was received, and that no damage is known. It includes nested subvolumes. Without SHARE, it verifies everything.",
-			examples: []string{"btrmesh verify photos", "btrmesh verify photos@nas-a --deep"},
+			details: "Each appliance and disk reads all snapshots of its copy, and compares the newest with the share's. " +
+				"A vault's newest snapshot is downloaded. On a target, SHARE is a replica, which is read even if its source is offline. " +
+				"It includes nested subvolumes. Without SHARE, it verifies everything.",
+			examples: []string{"btrmesh verify photos", "btrmesh verify photos@nas-a"},
 		},
 	}.command()
 }
 
 // runVerify follows a verification to its end. Ctrl-C does not cancel it.
 func runVerify(s *session) error {
-	req := control.Verify{Share: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel), VerifyScope: s.verifyScope()}
+	req := control.Verify{Share: s.arg(0), Deep: new(s.has(flagDeep)), Cancel: s.has(flagCancel), VerifyScope: s.verifyScope()}
 	done, err := follow(s, control.RouteVerify, req, func(v control.Verified) control.Run { return asRun(v.Operation) },
 		func(control.Verified) string {
 			return "the verification continues in the background. Repeat the command to follow it, or add --cancel to stop it."

@@ -29,7 +29,8 @@ func (a *API) Verify(ctx context.Context, req control.Verify, send func(control.
 	if err != nil {
 		return err
 	}
-	o, err := a.svc.Verify.StartCopies(ctx, verify.Request{Name: req.Share, Deep: req.Deep, NoNested: req.NoNested}, copies)
+	deep := req.Deep == nil || *req.Deep
+	o, err := a.svc.Verify.StartCopies(ctx, verify.Request{Name: req.Share, Deep: deep, NoNested: req.NoNested}, copies)
 	if err != nil {
 		return err
 	}

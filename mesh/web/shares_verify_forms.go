@@ -14,9 +14,9 @@ import (
 
 // verifyCopies verifies the copies of a share, one replica, or everything.
 func (s *Server) verifyCopies(r *http.Request) (*form.Form, error) {
-	req := control.Verify{Share: cmp.Or(param(r, "replica"), param(r, "share")), Deep: true}
+	req := control.Verify{Share: cmp.Or(param(r, "replica"), param(r, "share"))}
 	name := "all copies"
-	intro := "Each place reads all files of its newest restore point, and compares them with the share. A vault's are downloaded for that."
+	intro := "Each pool reads all of its restore points, and compares the newest with the share. A vault's newest is downloaded for that."
 	fields := scopeFields(&req.VerifyScope)
 	var isQuick bool
 	if req.Share != "" {
@@ -27,14 +27,14 @@ func (s *Server) verifyCopies(r *http.Request) (*form.Form, error) {
 		name = "the copies of " + of.Share
 		if of.Replica != nil {
 			name = s.locale().CopyName(req.Share)
-			intro = "This reads all data in the newest restore point and compares it with the share's appliance, which must be online."
+			intro = "This reads all restore points. If the share's appliance is online, it also compares the newest with the share."
 			fields = append(fields, form.Checkbox("quick", "Only check the records of the restore points, and read no files", &isQuick))
 		}
 	}
 	return &form.Form{
 		Title: "Verify " + name, Button: "Verify", Intro: []phrase.Text{phrase.Of(intro)}, Fields: fields,
 		Submit: func(ctx context.Context) (form.Outcome, error) {
-			req.Deep = !isQuick
+			req.Deep = new(!isQuick)
 			return s.jobs.run(ctx, "Verifying "+name, s.verificationJob(req))
 		},
 	}, nil

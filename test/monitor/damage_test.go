@@ -16,7 +16,7 @@ import (
 func TestDamage_FailsAQuickVerification(t *testing.T) {
 	meshtest.PairWithTask(t, 60, func(f *meshtest.Cluster, _, b *meshtest.Member, _ string) {
 		b.DamageReplica("one")
-		end := b.VerifyOne(control.Verify{})
+		end := b.VerifyOne(control.Verify{Deep: new(false)})
 		if end.Error == nil || end.Error.Code != problem.CodeReplicaDamaged || !slices.Contains(phrase.Strings(end.Error.Facts), "one") {
 			f.T.Errorf("the verification ended with %+v", end.Error)
 		}
@@ -40,7 +40,7 @@ func TestDamage_OutlivesTheDatabaseAndTheMarkedSnapshot(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		meshtest.WantProtection("no_copy", a, b)
 
-		if end := b.VerifyOne(control.Verify{Deep: true}); end.Error != nil {
+		if end := b.VerifyOne(control.Verify{}); end.Error != nil {
 			b.T.Fatal(end.Error)
 		}
 		a.EditEachMinute(4, 4)

@@ -48,7 +48,7 @@ func TestProtection_ReplicaDeletedWhileDisabled(t *testing.T) {
 func TestProtection_DamagedReplica(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		b.Volume.CorruptReads(meshtest.Overwrite("one"))
-		b.VerifyOne(control.Verify{Deep: true})
+		b.VerifyOne(control.Verify{})
 		meshtest.WantProtection("no_copy", a, b)
 		_, err := b.TakeOverAs("photos@nas-a", "")
 		meshtest.WantError(f.T, err, problem.CodeSnapshotDamaged, "damaged: one", "--skip-damaged")
@@ -224,7 +224,7 @@ func TestWait_ShowsTheFailureOfTheOtherSide(t *testing.T) {
 func TestProtection_ResentReplicaIsUnverifiedAndLogged(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		verified := func() bool { return !b.Overview().Receive[0].VerifiedAt.IsZero() }
-		b.VerifyOne(control.Verify{Deep: true})
+		b.VerifyOne(control.Verify{})
 		a.Trigger(task, false)
 		time.Sleep(5 * time.Second)
 		if !verified() {

@@ -54,7 +54,7 @@ func TestStatus_DismissalDoesNotHideDamageAfterARepair(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.Trigger(task, true)
 		time.Sleep(time.Minute)
-		if end := b.VerifyOne(control.Verify{Deep: true}); end.Error != nil {
+		if end := b.VerifyOne(control.Verify{}); end.Error != nil {
 			b.T.Fatalf("the repaired copy fails its verification: %v", end.Error)
 		}
 

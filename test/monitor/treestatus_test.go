@@ -34,7 +34,7 @@ func TestStatus_SaysThatACopyIsDamaged(t *testing.T) {
 		a.MustEditPolicy(control.SetPolicy{Copies: 2})
 		f.Advance(6 * time.Minute)
 		rotPart(b, "/raw/2026")
-		b.VerifyOne(control.Verify{Share: "photos/raw/2026@nas-a", Deep: true})
+		b.VerifyOne(control.Verify{Share: "photos/raw/2026@nas-a"})
 		time.Sleep(time.Minute)
 		if got := a.ProtectionOf("photos/raw/2026").Reason; !strings.Contains(got.String(), "the copy on nas-b is damaged") {
 			f.T.Errorf("the reason is %q", got)

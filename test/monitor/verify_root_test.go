@@ -24,7 +24,7 @@ func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
 	}
 	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.Must("task", "run", "photos-nas-b", "--wait")
-	out := b.Must("verify", "photos@nas-a")
+	out := b.Must("verify", "photos@nas-a", "--deep=false")
 	if !strings.Contains(out, "1 of 1 snapshots are as they were received") {
 		t.Errorf("verify printed: %s", out)
 	}

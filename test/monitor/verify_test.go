@@ -24,11 +24,11 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		t := f.T
 		a.Write("photos", map[string]string{"dir/deep/three": "3", "-four": "4"})
 		time.Sleep(90 * time.Second)
-		if o := b.VerifyOne(control.Verify{}); o.Error != nil || o.Verified.Snapshots != 1 ||
+		if o := b.VerifyOne(control.Verify{Deep: new(false)}); o.Error != nil || o.Verified.Snapshots != 1 ||
 			o.Verified.Compared != "" {
 			t.Errorf("quick verification: %+v %v", o, o.Error)
 		}
-		if o := b.VerifyOne(control.Verify{Deep: true}); o.Error != nil || o.Verified.Compared == "" ||
+		if o := b.VerifyOne(control.Verify{}); o.Error != nil || o.Verified.Compared == "" ||
 			o.Verified.ReadBytes != 4 {
 			t.Errorf("compared: %+v %v", o, o.Error)
 		}
@@ -39,7 +39,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 			t.Errorf("the restore was last tried at %s", at)
 		}
 		b.Volume.CorruptReads(meshtest.Overwrite("dir/deep/three"))
-		o := b.VerifyOne(control.Verify{Deep: true})
+		o := b.VerifyOne(control.Verify{})
 		if o.Error == nil || o.Error.Code != problem.CodeReplicaDamaged ||
 			!slices.Equal(phrase.Strings(o.Error.Facts), []string{"dir/deep/three: content"}) {
 			t.Fatalf("compared with another file: %+v %v", o, o.Error)
@@ -49,7 +49,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 			t.Errorf("the replica is %+v (%v)", all, err)
 		}
 		b.Volume.CorruptReads(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })
-		if o := b.VerifyOne(control.Verify{Deep: true}); o.Error == nil ||
+		if o := b.VerifyOne(control.Verify{}); o.Error == nil ||
 			!slices.Equal(phrase.Strings(o.Error.Facts), []string{"dir: missing on the target"}) {
 			t.Errorf("compared without a directory: %v", o.Error)
 		}
@@ -72,13 +72,13 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 		t := f.T
 		time.Sleep(5 * time.Second)
 		b.Fake.Tamper(b.Committed(a, "photos")[0].Snapshot)
-		if o := b.VerifyOne(control.Verify{Deep: true}); o.Error == nil ||
+		if o := b.VerifyOne(control.Verify{}); o.Error == nil ||
 			o.Error.Code != problem.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0].String(), "--full") {
 			t.Errorf("newest snapshot modified: got %+v %v", o, o.Error)
 		}
 		a.Write("photos", map[string]string{"two": "changed"})
 		a.Trigger(task, true)
-		o := b.VerifyOne(control.Verify{Deep: true})
+		o := b.VerifyOne(control.Verify{})
 		if o.Error != nil || o.Verified.Compared == "" || o.Verified.Snapshots != 1 || len(o.Verified.Spoilt) != 1 {
 			t.Errorf("compared after a full run: %+v %v", o, o.Error)
 		}
@@ -108,7 +108,7 @@ func TestVerify_ResumesAfterOutage(t *testing.T) {
 		time.AfterFunc(20*time.Second, func() { f.Cut(a, b) })
 		time.AfterFunc(50*time.Second, func() { f.DropPackets(nil); a.Volume.CorruptReads(nil) })
 		began := time.Now()
-		if o := b.VerifyOne(control.Verify{Deep: true}); o.Error != nil {
+		if o := b.VerifyOne(control.Verify{}); o.Error != nil {
 			f.T.Errorf("verification failed: %v", o.Error)
 		}
 		if took := time.Since(began); took < 50*time.Second || took > 3*time.Minute {
@@ -144,7 +144,7 @@ func TestVerify_Cancel(t *testing.T) {
 			}
 			b.VerifyOne(control.Verify{Cancel: true})
 		})
-		if o := b.VerifyOne(control.Verify{Deep: true}); o.Error == nil ||
+		if o := b.VerifyOne(control.Verify{}); o.Error == nil ||
 			o.Error.Code != problem.CodeRunCancelled || o.EndedAt.Sub(o.StartedAt) > 11*time.Second {
 			f.T.Errorf("verification = %+v, %v; want prompt cancellation", o, o.Error)
 		}
@@ -159,11 +159,11 @@ func TestVerify_LocalTarget(t *testing.T) {
 		})
 		time.Sleep(10 * time.Second)
 		a.USB.Scratch = a.Volume.Scratch
-		if o := a.VerifyOne(control.Verify{Deep: true}); o.Error != nil {
+		if o := a.VerifyOne(control.Verify{}); o.Error != nil {
 			f.T.Error(o.Error)
 		}
 		a.USB.CorruptReads(meshtest.Overwrite("one"))
-		if o := a.VerifyOne(control.Verify{Deep: true}); o.Error == nil ||
+		if o := a.VerifyOne(control.Verify{}); o.Error == nil ||
 			!slices.Equal(phrase.Strings(o.Error.Facts), []string{"one: content"}) {
 			f.T.Errorf("error = %v, want a content difference", o.Error)
 		}
@@ -181,7 +181,7 @@ func TestVerify_RelayedReplica(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.Add("photos@nas-a", c, 3600)
 		time.Sleep(5 * time.Second)
-		if o := c.VerifyOne(control.Verify{Deep: true}); o.Error != nil {
+		if o := c.VerifyOne(control.Verify{}); o.Error != nil {
 			f.T.Error(o.Error)
 		}
 	})
@@ -194,7 +194,7 @@ func TestVerify_BoundsHostileDigests(t *testing.T) {
 	meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, _ string) {
 		time.Sleep(5 * time.Second)
 		a.ReplaceWithHostilePeer()
-		if o := b.VerifyOne(control.Verify{Deep: true}); o.Error == nil || len(o.Error.Facts) > 110 {
+		if o := b.VerifyOne(control.Verify{}); o.Error == nil || len(o.Error.Facts) > 110 {
 			f.T.Errorf("error = %v, want a bounded list of differences", o.Error)
 		}
 		a.Halt()

@@ -42,8 +42,8 @@ func TestVerifyTree_NamesDamagedPart(t *testing.T) {
 			meshtest.WithTree(t, byPolicy, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
 				const part = "photos/raw/2026@nas-a"
 				rotPart(b, "/raw/2026")
-				b.WantEnd(b.VerifyOne(control.Verify{Deep: true}), problem.CodeReplicaDamaged, part)
 				b.WantEnd(b.VerifyOne(control.Verify{}), problem.CodeReplicaDamaged, part)
+				b.WantEnd(b.VerifyOne(control.Verify{Deep: new(false)}), problem.CodeReplicaDamaged, part)
 				b.WantEnd(b.RehearseRestore("photos@nas-a"), problem.CodeReplicaDamaged, part)
 				b.WantEnd(repair(b, control.RepairReplica{Replica: "photos@nas-a"}), problem.CodeReplicaDamaged, part)
 			})
@@ -54,7 +54,7 @@ func TestVerifyTree_NamesDamagedPart(t *testing.T) {
 func TestVerifyTree_ContinuesAfterDamage(t *testing.T) {
 	meshtest.WithTree(t, true, func(_ *meshtest.Cluster, _, b, _ *meshtest.Member) {
 		b.Volume.CorruptReads(meshtest.Overwrite("version"))
-		end := b.VerifyOne(control.Verify{Deep: true})
+		end := b.VerifyOne(control.Verify{})
 		b.WantEnd(end, problem.CodeReplicaDamaged, "photos@nas-a", "photos/raw@nas-a", "photos/raw/2026@nas-a")
 	})
 }
@@ -70,7 +70,7 @@ func TestVerifyTree_NamesMissingPart(t *testing.T) {
 		_, err = b.TryRestore(control.RestoreShare{Share: "photos@nas-a", As: "copy"})
 		meshtest.WantCode(b.T, err, problem.CodePartMissing)
 		b.WantEnd(b.RehearseRestore("photos@nas-a"), problem.CodePartMissing, "raw/2026")
-		if end := b.VerifyOne(control.Verify{}); end.Error != nil || len(end.Verified.Nested) != 1 {
+		if end := b.VerifyOne(control.Verify{Deep: new(false)}); end.Error != nil || len(end.Verified.Nested) != 1 {
 			b.T.Errorf("the replicas that exist were verified with %+v, %+v", end.Verified, end.Error)
 		}
 		end, err := b.TryRestore(control.RestoreShare{Share: "photos@nas-a", Test: true, AllowMissing: true})
@@ -110,7 +110,7 @@ func TestVerifyTree_CancelStopsTheCurrentPart(t *testing.T) {
 	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, _ *meshtest.Member) {
 		a.Volume.CorruptReads(func(string) error { time.Sleep(10 * time.Second); return nil })
 		ended := make(chan control.Operation)
-		go func() { ended <- b.VerifyOne(control.Verify{Deep: true}) }()
+		go func() { ended <- b.VerifyOne(control.Verify{}) }()
 		time.Sleep(15 * time.Second)
 		b.VerifyOne(control.Verify{Cancel: true})
 		b.WantEnd(<-ended, problem.CodeRunCancelled)

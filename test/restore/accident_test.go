@@ -14,7 +14,7 @@ import (
 
 func findDamage(m *meshtest.Member) {
 	m.Volume.CorruptReads(meshtest.Overwrite("one"))
-	m.VerifyOne(control.Verify{Deep: true})
+	m.VerifyOne(control.Verify{})
 	m.Volume.CorruptReads(nil)
 }
 
@@ -25,7 +25,7 @@ func TestDamage_SurvivesAnUnchangedRun(t *testing.T) {
 		a.Edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=2"}`)})
 		a.Trigger(task, false)
 		meshtest.WantProtection("no_copy", a, b)
-		b.VerifyOne(control.Verify{Deep: true})
+		b.VerifyOne(control.Verify{})
 		meshtest.WantProtection("safe", a, b)
 	})
 }

@@ -348,7 +348,7 @@ func TestRestore_PrefersIntactCopyElsewhere(t *testing.T) {
 		a.Check(err)
 		time.Sleep(time.Minute)
 		b.Volume.CorruptReads(meshtest.Overwrite("one"))
-		b.VerifyOne(control.Verify{Share: "photos@nas-a:tank", Deep: true})
+		b.VerifyOne(control.Verify{Share: "photos@nas-a:tank"})
 		a.ReplaceDisk()
 		for as, restore := range map[string]func() error{
 			"task": func() error { return a.RestoreAs(control.RestoreShare{Share: task, As: "copy"}) },

@@ -251,7 +251,7 @@ func (o *owners) cancel() {
 func (o *owners) verify() {
 	if m, r, ok := o.replica(); ok {
 		var end control.Operation
-		err := m.Verify(m.Ctx(), control.Verify{Share: r, Deep: true}, func(now control.Verified) error {
+		err := m.Verify(m.Ctx(), control.Verify{Share: r}, func(now control.Verified) error {
 			end = now.Operation
 			return nil
 		})

@@ -15,11 +15,15 @@ import (
 type CheckOptions struct {
 	SampleBlobs int  // random blobs to authenticate
 	ReadAll     bool // authenticate every pack, index file and snapshot file
+	// Part selects packs to authenticate. The last part also includes the index files, snapshot files and trees.
+	Part Part
 	// Progress receives the total of the bytes read from packs so far. It may be nil.
 	Progress func(bytes int64)
 	// Wait is called before each download from a pack, as for Reader.LimitReads. It may be nil.
 	Wait func(ctx context.Context, bytes int) error
 }
+
+func (o CheckOptions) readsMetadata() bool { return o.ReadAll || o.Part.To == PartEnd }
 
 // Findings describe the damage in a repository.
 type Findings struct {
@@ -160,7 +164,7 @@ func (c *checker) checkFiles(ctx context.Context) ([]backend.Handle, error) {
 func (c *checker) reread(ctx context.Context, kind backend.Kind, stored, expected listing) ([]backend.Handle, error) {
 	var bad []backend.Handle
 	for _, id := range expected.sorted() {
-		inDoubt := c.options.ReadAll || stored[id] != expected[id] || slices.Contains(c.before.Suspects, id)
+		inDoubt := c.options.readsMetadata() || stored[id] != expected[id] || slices.Contains(c.before.Suspects, id)
 		if !stored.has(id) || !inDoubt {
 			continue
 		}
@@ -204,7 +208,7 @@ func (c *checker) checkPacks(ctx context.Context, stored listing) error {
 		switch {
 		case !stored.has(id):
 			c.damage.missingPacks[id] = true
-		case c.options.ReadAll || stored[id] != row.size:
+		case c.options.ReadAll || c.options.Part.has(id) || stored[id] != row.size:
 			toRead[id] = stored[id]
 		}
 	}
@@ -283,7 +287,7 @@ func (c *checker) readPack(ctx context.Context, pack format.Pack, size int64) er
 
 func (c *checker) checkTrees(ctx context.Context) (damaged []format.ID, lostBlobs int, err error) {
 	skip := map[format.ID]bool{}
-	if c.damage.isEmpty() && !c.options.ReadAll {
+	if c.damage.isEmpty() && !c.options.readsMetadata() {
 		for _, id := range c.before.Complete {
 			skip[id] = true
 		}

@@ -86,6 +86,9 @@ type Damage struct {
 	Files     []string `json:"files,omitempty"`     // escaped as by shell.EscapePath
 	More      bool     `json:"more,omitempty"`      // Files is incomplete
 
+	// Unaccepted means that no repair can replace the damaged data, and that the owner has not accepted this loss yet.
+	Unaccepted bool `json:"unaccepted,omitempty"`
+
 	// OnSource means that the source could not read files of the share. That is no fault of this copy.
 	OnSource bool `json:"on_source,omitempty"`
 }

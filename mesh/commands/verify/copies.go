@@ -40,7 +40,7 @@ type Finding struct {
 // Request selects the work of StartCopies.
 type Request struct {
 	Name     string // as the owner gave it; empty means all
-	Deep     bool   // compare the files of a Copy.Replica too
+	Deep     bool   // read the files of a Copy.Replica too
 	NoNested bool
 }
 
@@ -109,8 +109,10 @@ func (svc *Service) RunningFor(name string, replicas []inventory.Replica) (runni
 	return running
 }
 
-func isDamaged(f Finding) bool {
-	return f.Err != nil && problem.AsError(f.Err).Code == problem.CodeReplicaDamaged
+func isDamaged(f Finding) bool { return isDamage(f.Err) }
+
+func isDamage(err error) bool {
+	return err != nil && problem.AsError(err).Code == problem.CodeReplicaDamaged
 }
 
 // summarize returns the error of a damaged copy, or else of the first that failed. It also fails if every place was away.

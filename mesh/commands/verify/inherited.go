@@ -54,8 +54,7 @@ func (svc *Service) isInheritedAndDue(r inventory.Replica) bool {
 	if !r.IsUnverified() {
 		return false
 	}
-	hasSource := r.ID.Source == svc.Me || svc.Peers.Connected(r.ID.Source)
 	last := svc.Operations.Latest(r.Address)
 	triedRecently := last != nil && svc.Now().Sub(last.Status().EndedAt).Abs() < MinInterval
-	return hasSource && !triedRecently
+	return svc.hasSource(r) && !triedRecently
 }

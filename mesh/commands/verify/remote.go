@@ -175,7 +175,7 @@ func (svc *Service) resultOf(t inventory.Task, report Report) (*Result, error) {
 	case !report.Damaged || !isReported:
 		return nil, e.Hint(hint.Status)
 	case report.SourceDamaged: // it names the files to restore
-		return nil, e.Hint(hint.Verify.For(replica.Address).Switch("--deep").On(holder))
+		return nil, e.Hint(hint.Verify.For(replica.Address).On(holder))
 	}
 	return nil, e.Hint(hint.ReplicaRepair.For(replica.Address).On(holder))
 }

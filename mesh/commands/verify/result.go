@@ -12,7 +12,8 @@ type Result struct {
 	Modified   []ModifiedSnapshot // older snapshots that are not
 	Compared   string             // the snapshot whose contents match the source, if any
 	Tested     string             // the older snapshot that was restored and read instead, if any
-	ReadBytes  int64              // from the compared snapshots
+	ReadBytes  int64              // from all snapshots
+	Damaged    []string           // older snapshots whose damage a repair has accepted
 	Repair     Repair
 	Nested     []NestedResult
 	Restore    restore.Outcome // of a test restore
@@ -29,6 +30,7 @@ type NestedResult struct {
 func (r *Result) add(address string, inner Result) {
 	r.Unmodified += inner.Unmodified
 	r.Modified = slices.Concat(r.Modified, inner.Modified)
+	r.Damaged = slices.Concat(r.Damaged, inner.Damaged)
 	r.ReadBytes += inner.ReadBytes
 	r.Repair.Files += inner.Repair.Files
 	r.Repair.FetchedBytes += inner.Repair.FetchedBytes

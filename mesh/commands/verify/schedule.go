@@ -34,6 +34,11 @@ func (svc *Service) StartDue(ctx context.Context) error {
 		svc.NoteInherited()
 		return nil
 	}
+	if suspect, found := svc.firstSuspect(ctx, all.Items); found { // it gives way to no run
+		svc.suspectedAt[suspect.ID] = svc.Now()
+		_, err = svc.start(ctx, suspect, repairUnreadable)
+		return err
+	}
 	due := seq.Filter(all.Items, svc.isDue)
 	if len(due) == 0 {
 		svc.waitingSince = time.Time{}
@@ -52,9 +57,6 @@ func (svc *Service) StartDue(ctx context.Context) error {
 }
 
 func (svc *Service) isDue(r inventory.Replica) bool {
-	if r.ID.Source != svc.Me && !svc.Peers.Connected(r.ID.Source) {
-		return false
-	}
 	if r.Pool.IsVault() && !svc.hasTask(r) { // nothing is left to compare it with; the check of the vault still covers it
 		return false
 	}
@@ -62,15 +64,18 @@ func (svc *Service) isDue(r inventory.Replica) bool {
 	since := func(t time.Time) time.Duration { return svc.Now().Sub(t).Abs() }
 	last := svc.Operations.Latest(r.Address)
 	triedRecently := last != nil && since(last.Status().EndedAt) < MinInterval
-	if mayHaveRecovered(r) { // the first attempt is prompt, because the owner is probably waiting
+	if mayHaveRecovered(r) && svc.hasSource(r) { // the first attempt is prompt, because the owner is probably waiting
 		return since(svc.recheckedAt[r.ID]) >= MinInterval
 	}
 	every := time.Duration(r.Record.VerifyEverySeconds) * time.Second
-	if r.Record.Repairable {
+	if r.Record.Repairable && svc.hasSource(r) {
 		every = min(every, repairRetry)
 	}
 	isOverdue := every > 0 && since(r.Record.VerifiedAt) >= max(every, MinInterval)
 	isNew := every > firstDelay && since(r.Record.FirstReceived) < firstDelay
+	if !svc.hasSource(r) { // its data is read, but not compared
+		isOverdue = isOverdue && since(r.Record.ScrubbedAt) >= max(every, MinInterval)
+	}
 	return isOverdue && !isNew && !triedRecently
 }
 

@@ -75,11 +75,15 @@ type Service struct {
 	// Used only by StartDue.
 	waitingSince time.Time                         // since when a verification has been due
 	recheckedAt  map[inventory.ReplicaID]time.Time // when a damaged source was last checked for recovery
+	suspectedAt  map[inventory.ReplicaID]time.Time // when checksum errors last started its verification
 }
 
 // New returns a Service.
 func New(d Deps) *Service {
-	return &Service{Deps: d, inherited: make(chan struct{}, 1), recheckedAt: map[inventory.ReplicaID]time.Time{}}
+	return &Service{
+		Deps: d, inherited: make(chan struct{}, 1), recheckedAt: map[inventory.ReplicaID]time.Time{},
+		suspectedAt: map[inventory.ReplicaID]time.Time{},
+	}
 }
 
 // startComparison starts to compare a replica and its parts with their source.
@@ -119,7 +123,7 @@ func jobFor(r inventory.Replica, m mode) operation.Job {
 // start starts the work of m on one replica.
 func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*operation.Handle[*Result], error) {
 	return operation.Start(ctx, svc.Operations, jobFor(r, m), func(ctx context.Context, o *operation.Operation) (*Result, error) {
-		result, err := svc.verifyAndRepair(ctx, r, o, m)
+		result, err := svc.verifyWhole(ctx, r, o, m)
 		damaged, found := errors.AsType[*problem.Error](err)
 		found = found && damaged.Code == problem.CodeReplicaDamaged
 		switch {
@@ -127,6 +131,7 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 			event.ReplicaDamaged(r.Address, r.Pool.Name, damaged.Msg.String()).Publish(svc.Log)
 			// Not part of the event, which read-only users can see.
 			svc.Log.Warn("files that differ", "replica", r.Address, "found", damaged.Facts)
+		case err == nil && result.Compared == "": // its source is offline
 		case err == nil:
 			event.ReplicaVerified(r.Address, r.Pool.Name, result.Compared, result.ReadBytes).Publish(svc.Log)
 		case ctx.Err() == nil:
@@ -136,15 +141,15 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 	})
 }
 
-// Quick checks one replica without reading its files. It fails if the newest snapshot is modified or is known
-// to be damaged.
+// Quick checks one replica without reading its files. It fails if the newest snapshot is modified, or if damage
+// is known.
 func Quick(r inventory.Replica) (*Result, error) {
 	v, err := checkUnmodified(r)
 	if err != nil {
 		return nil, err
 	}
-	if newest := r.NewestEntry(); !newest.IsIntact() {
-		return nil, knownDamage(r, newest.Snapshot)
+	if err := checkUndamaged(r); err != nil {
+		return nil, err
 	}
 	return v, nil
 }

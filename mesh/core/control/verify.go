@@ -3,10 +3,10 @@ package control
 import "btrmesh/internal/problem"
 
 // Verify checks copies, or attaches to the same check in progress. For a local share, it has every place read its copy and compare
-// it with the share. For a local replica, it checks the records of the snapshots, and with Deep also compares the files.
+// it with the share. A local replica is compared too, if its source is online. In a pool, all older snapshots are read as well.
 type Verify struct {
-	Share  string `json:"share,omitempty"` // a share or a replica; empty means all of both
-	Deep   bool   `json:"deep,omitempty"`
+	Share  string `json:"share,omitempty"`  // a share or a replica; empty means all of both
+	Deep   *bool  `json:"deep,omitempty"`   // nil means true; false checks only the records of a local replica
 	Cancel bool   `json:"cancel,omitempty"` // stop the running verification, repair or restore test instead
 	VerifyScope
 }
@@ -43,9 +43,9 @@ const (
 type Verification struct {
 	Snapshots int64  `json:"snapshots"`           // read-only, with the UUIDs that were recorded
 	Compared  string `json:"compared,omitempty"`  // snapshot whose contents match the source
-	ReadBytes int64  `json:"read_bytes,omitzero"` // bytes read from the compared snapshots
+	ReadBytes int64  `json:"read_bytes,omitzero"` // from all snapshots
 	Tested    string `json:"tested,omitempty"`    // older snapshot that was restored and read instead
-	// Spoilt lists older snapshots that changed after they were received.
+	// Spoilt lists older snapshots that changed after they were received, or whose damage a repair has accepted.
 	Spoilt []Condition `json:"spoilt,omitempty"`
 	Repair Repair      `json:"repair,omitzero"` // zero if nothing was repaired
 	// Nested lists the replicas of nested subvolumes that were included.

@@ -53,7 +53,7 @@ func (a Adviser) Next(p health.Protection) hint.List {
 		return a.forGone(p)
 	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
-		return hint.List{a.restore(p), a.on(verified.ID.Holder, hint.Verify.For(verified.Address).Switch("--deep"))}
+		return hint.List{a.restore(p), a.on(verified.ID.Holder, hint.Verify.For(verified.Address))}
 	case health.Offline, health.SourceOffline:
 		if p.Status == health.SourceOffline && source != a.Me { // only the source knows what is mounted instead
 			return a.allOn(source, hint.Status)

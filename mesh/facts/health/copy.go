@@ -133,7 +133,7 @@ func assessCopy(inv *inventory.Inventory, p Protection, reported inventory.Copy,
 	all := inv.CopiesOf(reported.Share)
 	c := Copy{Copy: reported, Writer: writer, Origin: p.Share.Appliance}
 	c.SourceDamaged = c.SourceDamaged && isDirect(inv, p.Share, reported)
-	if c.State == inventory.Intact && failedAsRelay(inv, reported, all) {
+	if c.State == inventory.Intact && (c.DamagedHistory > 0 || failedAsRelay(inv, reported, all)) {
 		c.State = inventory.Damaged
 	}
 	holder, _ := inv.Member(c.ID.Holder)

@@ -64,6 +64,8 @@ type Copy struct {
 	Promotion     Promotion     `json:"promotion,omitzero"`
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
 
+	DamagedHistory int `json:"damaged_history,omitempty"` // counts Replica.DamagedHistory
+
 	ListsParts bool   `json:"lists_parts,omitempty"` // Parts is known
 	Parts      []Part `json:"parts,omitempty"`       // that the newest snapshot needs to be whole
 

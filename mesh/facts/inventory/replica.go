@@ -240,7 +240,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: r.Alarms, MassChange: r.MassChange, Repairable: r.Record.Repairable, StoredOn: r.Pool.StoredOn,
-		Unverified: r.IsUnverified(),
+		Unverified: r.IsUnverified(), DamagedHistory: len(r.DamagedHistory()),
 	}
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setNewest(newest.Snapshot)
@@ -274,6 +274,11 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	}
 	c.discount(r.Pool.Evidence)
 	return c
+}
+
+// DamagedHistory returns the snapshots with damage that no repair can replace, until the owner accepts that loss.
+func (r Replica) DamagedHistory() []catalog.Entry {
+	return seq.Filter(r.Entries, func(e catalog.Entry) bool { return e.Damage.Unaccepted })
 }
 
 // isEditedSinceLastRun reports whether restic has changed the snapshot that the last run stored or confirmed.

@@ -400,6 +400,7 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 		RestoredAt: known.RestoredAt, FirstReceived: known.FirstReceived, VerifiedForeign: known.VerifiedForeign,
 		Damaged: damaged, Repairable: damaged && known.Repairable, DamagedUntil: known.DamagedUntil,
 		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
+		ScrubbedAt: known.ScrubbedAt, ChecksumErrors: known.ChecksumErrors,
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -13,6 +14,7 @@ import (
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/vault/repo"
 )
 
 // Checked is the result of a check.
@@ -34,7 +36,8 @@ func (c Checked) FoundHarm() bool { return c.HarmedFiles+c.PutBack+c.LostSnapsho
 // CheckRequest selects the work of a check.
 type CheckRequest struct {
 	ReadAll bool
-	ByOwner bool // a result without harm ends the warning about earlier harm
+	Part    repo.Part // to read, unless ReadAll is set
+	ByOwner bool      // a result without harm ends the warning about earlier harm
 }
 
 // StartCheck starts to check a vault and to repair what it finds.
@@ -62,7 +65,10 @@ func (svc *Service) check(ctx context.Context, v *vaultpool.Vault, req CheckRequ
 	if _, err := svc.Vaults.Open(ctx, v.View(), true); err != nil {
 		return Checked{}, err
 	}
-	found, err := svc.examine(ctx, v, req.ReadAll, progress)
+	if req.ReadAll {
+		req.Part = repo.Part{To: repo.PartEnd}
+	}
+	found, err := svc.examine(ctx, v, req.Part, progress)
 	if err != nil {
 		return Checked{}, err
 	}
@@ -102,17 +108,25 @@ func (svc *Service) check(ctx context.Context, v *vaultpool.Vault, req CheckRequ
 }
 
 // examine checks a vault, and records what a failure of the repair must not lose.
-func (svc *Service) examine(ctx context.Context, v *vaultpool.Vault, readAll bool, progress func(int64)) (vaultpool.Findings, error) {
-	if readAll {
+func (svc *Service) examine(ctx context.Context, v *vaultpool.Vault, part repo.Part, progress func(int64)) (vaultpool.Findings, error) {
+	readsData := part != repo.Part{}
+	if readsData {
 		if err := v.Update(func(s *vaultpool.State) { s.ReadBegunAt = svc.Now() }); err != nil {
 			return vaultpool.Findings{}, err
 		}
 	}
-	found, err := v.Check(ctx, readAll, progress)
-	if err != nil || !readAll {
+	found, err := v.Check(ctx, part, progress)
+	if err != nil || !readsData {
 		return found, err
 	}
-	return found, v.Update(func(s *vaultpool.State) { s.ReadAt = svc.Now() })
+	return found, v.Update(func(s *vaultpool.State) {
+		s.ReadBegunAt = time.Time{}
+		s.ReadUntil = part.To
+		if part.To == repo.PartEnd {
+			s.ReadAt = svc.Now()
+			s.ReadUntil = 0
+		}
+	})
 }
 
 func (svc *Service) recordCheck(v *vaultpool.Vault, req CheckRequest, result Checked) error {

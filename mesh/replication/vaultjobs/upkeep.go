@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
+	"btrmesh/vault/repo"
 )
 
 const (
@@ -218,22 +219,31 @@ func mayBeRecovering(s vaultpool.State, tasks []state.Task, now time.Time) bool 
 	return len(tasks) == 0 && now.Sub(s.CreatedAt).Abs() < recoveryHeadStart
 }
 
-// dueCheck decides whether to check a vault. A full read follows the shortest verification interval of its tasks.
-// Absolute values keep a time from a wrong clock from postponing anything for years.
+// dueCheck decides whether to check a vault. Each check reads a part of the data, so that all of it is read in the shortest
+// verification interval of its tasks. Absolute values keep a time from a wrong clock from postponing anything for years.
 func dueCheck(s vaultpool.State, tasks []state.Task, now time.Time) (req CheckRequest, isDue bool) {
 	if !s.NeedsCheck && mayBeRecovering(s, tasks, now) {
 		return CheckRequest{}, false
 	}
 	isDue = s.NeedsCheck || now.Sub(s.CheckedAt).Abs() >= vaultpool.CheckInterval
-	wantsRead := slices.ContainsFunc(tasks, func(t state.Task) bool {
-		every := time.Duration(t.VerifyEverySeconds) * time.Second
-		// A read that failed or was cancelled is not repeated at once, because it takes long and may be billed.
-		return every > 0 && now.Sub(s.ReadAt).Abs() >= every && now.Sub(s.ReadBegunAt).Abs() >= min(every, readRetryInterval)
-	})
+	var every time.Duration
+	for _, t := range tasks {
+		if wanted := time.Duration(t.VerifyEverySeconds) * time.Second; wanted > 0 {
+			every = min(cmp.Or(every, wanted), wanted)
+		}
+	}
+	// A read that failed or was cancelled is not repeated at once, because it takes long and may be billed.
+	isResting := now.Sub(s.ReadBegunAt).Abs() < min(every, readRetryInterval)
 	// A short check comes first if the copies do not count without one.
 	isUrgent := s.NeedsCheck || now.Sub(s.CheckedAt).Abs() > vaultpool.MaxCheckAge
-	req.ReadAll = wantsRead && (s.Location.IsDirectory() || s.ReadData) && !isUrgent
-	return req, isDue || req.ReadAll
+	if every == 0 || !s.ReadsData() || isResting || isUrgent {
+		return req, isDue
+	}
+	elapsed := min(float64(now.Sub(s.ReadAt).Abs())/float64(every), 1)
+	if until := int(elapsed * repo.PartEnd); until > s.ReadUntil {
+		req.Part = repo.Part{From: s.ReadUntil, To: until}
+	}
+	return req, isDue || req.Part.To == repo.PartEnd
 }
 
 // isPruneDue decides whether to prune a vault.

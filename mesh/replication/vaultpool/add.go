@@ -307,7 +307,6 @@ func (s *Set) newState(req Request) State {
 	state := State{CreatedAt: s.Now(), RevivedTo: req.AsOf, Epoch: 1}
 	state.locate(req)
 	state.PrunedAt = state.CreatedAt
-	state.ReadData = req.ReadData != nil && *req.ReadData
 	if !req.Key.IsZero() {
 		state.ConfirmedAt = state.CreatedAt
 	}
@@ -315,8 +314,10 @@ func (s *Set) newState(req Request) State {
 		former := predecessor.State()
 		state.ConfirmedAt = former.ConfirmedAt
 		state.SetLimit(former.Limit())
-		state.ReadData = *cmp.Or(req.ReadData, &former.ReadData)
+		state.ReadData = former.ReadData
+		state.SkipsData = former.SkipsData
 	}
+	state.chooseReadData(req.ReadData)
 	return state
 }
 

@@ -278,9 +278,7 @@ func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
 	state.ExaminedAt = time.Time{}
 	state.LocksProblem = ""
 	state.LocksRenewEvery = 0 // the credentials may allow more
-	if req.ReadData != nil {
-		state.ReadData = *req.ReadData
-	}
+	state.chooseReadData(req.ReadData)
 	if isTakenBack {
 		state.Epoch = max(state.Epoch, found.manifest.Epoch+1)
 		state.Inherited = found.inheritance(v.set, v.name)

@@ -37,9 +37,9 @@ func (f Findings) HarmedFiles() int {
 	return len(f.MissingPacks) + len(f.BadPacks) + max(len(f.BadFiles), lostIndexFiles)
 }
 
-// Check compares the vault's files with its index and with the local record, and reads a sample of its data or all of it.
-// It changes nothing in the vault.
-func (v *Vault) Check(ctx context.Context, readAll bool, progress func(readBytes int64)) (found Findings, err error) {
+// Check compares the vault's files with its index and with the local record, and reads a sample of its data, a part or all
+// of it. It changes nothing in the vault.
+func (v *Vault) Check(ctx context.Context, part repo.Part, progress func(readBytes int64)) (found Findings, err error) {
 	err = v.use(ctx, func(r *repo.Repository) (err error) {
 		if err := r.Read(ctx, v.reconcile); err != nil {
 			return err
@@ -47,7 +47,8 @@ func (v *Vault) Check(ctx context.Context, readAll bool, progress func(readBytes
 		if err := v.checkKey(ctx, r); err != nil {
 			return err
 		}
-		found.Findings, err = r.Check(ctx, repo.CheckOptions{SampleBlobs: sampleBlobs, ReadAll: readAll, Progress: progress})
+		options := repo.CheckOptions{SampleBlobs: sampleBlobs, ReadAll: part == repo.Part{To: repo.PartEnd}, Part: part, Progress: progress}
+		found.Findings, err = r.Check(ctx, options)
 		return err
 	})
 	isHindered := ctx.Err() != nil || errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver)

@@ -29,6 +29,9 @@ type State struct {
 	Location Location  `json:"location"`
 	ReadData bool      `json:"read_data,omitempty"` // scheduled checks may download everything from a bucket
 
+	SkipsData bool `json:"skips_data,omitempty"` // the owner wants scheduled checks to read only a sample
+	ReadUntil int  `json:"read_until,omitempty"` // the end of the last repo.Part that checks have read since ReadAt
+
 	LimitBytesPerSecond int64           `json:"limit_bytes_per_second,omitempty"` // for all tasks together; 0: none
 	LimitHours          bandwidth.Hours `json:"limit_hours,omitzero"`
 
@@ -48,10 +51,10 @@ type State struct {
 	CreatedAt   time.Time `json:"created_at"`
 	ConfirmedAt time.Time `json:"confirmed_at,omitzero"` // when the owner entered the key
 	CheckedAt   time.Time `json:"checked_at,omitzero"`   // zero until this location has been checked
-	ReadAt      time.Time `json:"read_at,omitzero"`      // the last check that read everything
+	ReadAt      time.Time `json:"read_at,omitzero"`      // when checks had last read everything
 	PrunedAt    time.Time `json:"pruned_at,omitzero"`
 
-	ReadBegunAt    time.Time `json:"read_begun_at,omitzero"`
+	ReadBegunAt    time.Time `json:"read_begun_at,omitzero"`    // zero unless a read of its data has not finished
 	PruneRefusedAt time.Time `json:"prune_refused_at,omitzero"` // because of damage; zero once a snapshot has been deleted since
 
 	ThinnedInVainAt time.Time `json:"thinned_in_vain_at,omitzero"` // when it was last still full after thinning
@@ -97,6 +100,19 @@ type Harm struct {
 	At            time.Time `json:"at"`                       // of the last finding
 	Files         int       `json:"files,omitempty"`          // missing or altered
 	LostSnapshots int       `json:"lost_snapshots,omitempty"` // they disappeared, and could not be put back
+}
+
+// ReadsData reports whether scheduled checks read all data, in parts. Only a bucket's provider bills that.
+func (s *State) ReadsData() bool {
+	return s.ReadData || (s.Location.Kind() != InBucket && !s.SkipsData)
+}
+
+// chooseReadData stores the owner's choice, unless it is nil.
+func (s *State) chooseReadData(choice *bool) {
+	if choice != nil {
+		s.ReadData = *choice
+		s.SkipsData = !*choice
+	}
 }
 
 // locate takes the location and the identity of its server from a request.

@@ -143,6 +143,10 @@ func Verification(r verify.Result) *control.Verification {
 			Replica: inner.Replica, Compared: inner.Compared, Repair: control.Repair(inner.Repair),
 		})
 	}
+	for _, name := range r.Damaged {
+		shown.Spoilt = append(shown.Spoilt, Condition(warncode.ReplicaSnapshotSpoilt, phrase.Of(name), nil,
+			"the older snapshot %s keeps its unreadable files, and restores avoid it. The newest is intact.", phrase.Snapshot(name)))
+	}
 	for _, s := range r.Modified {
 		shown.Spoilt = append(shown.Spoilt, Condition(warncode.ReplicaSnapshotSpoilt, phrase.Of(s.Name),
 			hint.List{hint.Shell("sudo btrfs subvolume delete %s", s.Path).Intro("when you no longer need it")},

@@ -17,7 +17,7 @@ func Vault(v *vaultpool.Vault, isFull bool) control.Vault {
 	shown := control.Vault{
 		Name: v.Name(), Pool: v.PoolName(), Location: string(state.Location), Kind: VaultKind(state.Location),
 		IsBucket: state.Location.Kind() == vaultpool.InBucket,
-		State:    vaultState(v, isFull), Confirmed: state.IsConfirmed(), ReadData: state.ReadData || state.Location.IsDirectory(),
+		State:    vaultState(v, isFull), Confirmed: state.IsConfirmed(), ReadData: state.ReadsData(),
 		Shares: []string{}, StoredBytes: status.StoredBytes, LimitBytesPerSecond: UnlessZero(uint64(state.LimitBytesPerSecond)),
 		LimitHours: state.LimitHours, CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt, AnsweredAt: status.AnsweredAt,
 	}

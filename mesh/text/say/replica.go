@@ -49,6 +49,10 @@ func (s Style) VerifiedCopy(c control.VerifiedCopy, place string) phrase.Text {
 	if nested := NestedReplicas(*v); nested != "" {
 		subject += phrase.Sprintf(" (with %s)", nested)
 	}
+	if v.Compared == "" && v.ReadBytes > 0 {
+		return phrase.Sprintf("%s: all snapshots are readable (%s read); its source is offline, so none was compared.",
+			subject, s.Units.Size(v.ReadBytes))
+	}
 	if v.Compared == "" {
 		return phrase.Sprintf("%s: %d of %d snapshots are as they were received; their files were not read.",
 			subject, v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
+	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/warncode"
@@ -51,6 +52,9 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 	}
 	for _, c := range inv.Copies() {
 		involved := c.ID.Source == svc.Me || c.ID.Holder == svc.Me
+		if involved && c.State == inventory.Intact && c.DamagedHistory > 0 {
+			list = append(list, svc.damagedHistory(inv, c))
+		}
 		if !involved || (c.State != inventory.Damaged && c.State != inventory.Modified) {
 			continue
 		}
@@ -64,7 +68,7 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 				hints = append(hints, svc.View.On(c.ID.Holder, hint.ReplicaRepair.For(c.Address)))
 			}
 			hints = append(hints, svc.View.On(c.ID.Source, hint.TaskRun.For(t.Name).Switch("--full")),
-				svc.View.On(c.ID.Holder, hint.Verify.For(c.Address).Switch("--deep")))
+				svc.View.On(c.ID.Holder, hint.Verify.For(c.Address)))
 		}
 		hints = append(hints, svc.View.On(c.ID.Holder, hint.SnapshotList.For(c.Address)))
 		unusable := apiview.ConditionAt(control.Critical, "replica."+string(c.State), svc.copySubject(c), hints,
@@ -78,6 +82,20 @@ func (svc *Service) copyConditions(me state.Appliance, inv *inventory.Inventory)
 		list = append(list, unusable)
 	}
 	return list
+}
+
+// damagedHistory warns of a copy whose newest snapshot is intact, while older ones have lost files.
+func (svc *Service) damagedHistory(inv *inventory.Inventory, c inventory.Copy) control.Condition {
+	hints := hint.List{
+		svc.View.On(c.ID.Holder, hint.ReplicaRepair.For(c.Address)).Intro("once you have checked the disk, accept that loss"),
+		svc.View.On(c.ID.Holder, hint.SnapshotList.For(c.Address)),
+	}
+	damaged := apiview.ConditionAt(control.Critical, warncode.ReplicaDamaged, svc.copySubject(c), hints,
+		"%s on %s is damaged: files cannot be read in %s.", phrase.Replica(c.Address), svc.View.PlaceName(c),
+		quantity.Count(int64(c.DamagedHistory), "older snapshot"))
+	damaged.Scope = svc.replicaScope(damaged.Code, c.Route(), shareOf(inv, c), "are damaged and do not count as copies")
+	damaged.Scope.Incident = true
+	return damaged
 }
 
 // withoutRepair adds the ways to end the warning about a copy that no run will replace. It may still have intact files.

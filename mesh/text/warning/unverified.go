@@ -19,7 +19,7 @@ func (svc *Service) unverifiedCopies(shares []health.Protection) (list []control
 				continue
 			}
 			place := svc.View.Place(c.Copy)
-			follow := svc.View.On(c.ID.Holder, hint.Verify.For(c.Address).Switch("--deep"))
+			follow := svc.View.On(c.ID.Holder, hint.Verify.For(c.Address))
 			note := apiview.Condition(warncode.ReplicaUnverified, svc.copySubject(c.Copy), hint.List{follow},
 				"the copy of %s in %s continues that of another tool, and is not verified yet. The verification starts by itself.",
 				p.Name, phrase.PlaceAt(place))

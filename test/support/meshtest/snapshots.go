@@ -77,7 +77,7 @@ func (m *Member) DamageReplica(file string) {
 	m.T.Helper()
 	m.Volume.CorruptReads(Overwrite(file))
 	defer m.Volume.CorruptReads(nil)
-	if end := m.VerifyOne(control.Verify{Deep: true}); end.Error == nil {
+	if end := m.VerifyOne(control.Verify{}); end.Error == nil {
 		m.T.Fatal("the verification found no damage")
 	}
 }

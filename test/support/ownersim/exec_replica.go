@@ -51,7 +51,7 @@ func (s *sim) execVerify(ctx context.Context, c command) error {
 	history := s.disks.addressed(c.on, c.object)
 	head, exists := last(history)
 	sourceRotten := s.hasRottenOriginal(s.disks, head)
-	req := control.Verify{Share: c.object, Deep: c.deep, NoNested: true} // the oracle judges one replica
+	req := control.Verify{Share: c.object, Deep: &c.deep, NoNested: true} // the oracle judges one replica
 	end, err := call(ctx, c.on, control.RouteVerify, "", req)
 	err = outcome(end.Operation, err)
 	damaged := hasCode(err, problem.CodeReplicaDamaged)
