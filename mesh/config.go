@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/warncode"
+	"btrmesh/mesh/facts/carried"
 	"btrmesh/mesh/web"
 )
 
@@ -38,6 +39,8 @@ type Config struct {
 	Web web.Settings
 
 	HookTimeout time.Duration // for each hook; zero means hook.DefaultTimeout
+
+	File carried.Config // the configuration file, which vaults carry
 }
 
 // configConditions returns warnings about the configuration, alert delivery and hooks.

@@ -23,6 +23,7 @@ import (
 	"btrmesh/mesh/core/platform"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/carried"
 	"btrmesh/mesh/web"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -112,6 +113,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		Machine: n.machine(),
 		Store:   n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
 		Members: n.members, Peers: n.peers, Net: n.net, Gateways: n.gateways, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
+		Settings:   carried.Host{Config: cfg.File, Hooks: n.hooks, Alerts: func() *alert.Teller { return n.alerts }}, // it is built later
 		DialBucket: p.DialBucket,
 		WakeUp:     n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	})

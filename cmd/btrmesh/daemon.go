@@ -79,6 +79,7 @@ func runDaemon(s *session) error {
 		Alive: func(status string) { notify(log, daemon.SdNotifyReady+"\n"+daemon.SdNotifyWatchdog+"\nSTATUS="+status) },
 	}
 	cfg.HookTimeout = c.HookTimeout
+	cfg.File = s.carriedConfig(c)
 	cfg.CurrentAlerts = func() alert.Config { return *live.alerts.Load() }
 	if err := c.Alerts.Check(); err != nil {
 		// Invalid alert settings must not stop replication, and the unit runs --check before every start.

@@ -45,7 +45,7 @@ func (f *fake) backUpState(_ context.Context, req control.BackUpState) (b contro
 		return b, err
 	}
 	var key []byte
-	if req.WithKey {
+	if *req.WithKey {
 		if key, err = os.ReadFile(filepath.Join(dir, "key")); err != nil {
 			return b, err
 		}

@@ -37,7 +37,8 @@ func recoverCommand() command {
 			details: "It shows its plan and overwrites no file. With names, it restores only those shares, in that order. " +
 				"Repeat it to continue after an interruption.\n\n" +
 				"With --from, it first takes over a vault or backup disk, or pairs with the appliance that has the copies. " +
-				"A vault needs its recovery key, and the appliance that wrote it then stops doing so.\n\n" +
+				"A vault needs its recovery key, and the appliance that wrote it then stops doing so. " +
+				"The plan also lists the alert channels, configuration and hooks from the vault. The files need your answer or --yes.\n\n" +
 				"--test takes nothing over, and needs free space for the largest share. With it, --from may also name one place of this appliance.",
 			examples: []string{"sudo btrmesh recover --dry-run", "sudo btrmesh recover --from /mnt/usb/vault", "sudo btrmesh recover --test"},
 		},
@@ -93,7 +94,7 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 		return err
 	}
 	mayTakeOver := scope.Disk != "" // a disk that was only read
-	hasWork := len(a.Value.Shares) > 0 || len(a.Value.Adopts) > 0 || len(a.Value.Grants) > 0 || mayTakeOver
+	hasWork := len(a.Value.Shares) > 0 || len(a.Value.Adopts) > 0 || len(a.Value.Grants) > 0 || a.Value.Settings != nil || mayTakeOver
 	if s.dry.DryRun || !hasWork {
 		return s.unsearched(a.Value.Gaps)
 	}
@@ -104,6 +105,11 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	}
 	if len(a.Value.Adopts) > 0 && (s.interactive() || s.has(flagYes)) {
 		scope.Adopt = true
+		req.Scope = scope
+	}
+	if listed := a.Value.Settings; listed != nil {
+		scope.Settings = listed.Digest
+		scope.Files = s.interactive() || s.has(flagYes)
 		req.Scope = scope
 	}
 	done, err := await(s, control.RouteRecover, req, func(control.Operation) string {
@@ -117,6 +123,9 @@ func (s *session) planAndRecover(req control.Recover, scope *control.RecoverySco
 	}
 	if len(a.Value.Shares) == 0 && len(a.Value.Adopts) > 0 {
 		return s.say("✓ The new disk is ready for the failback. No share had to be restored.")
+	}
+	if len(a.Value.Shares) == 0 && a.Value.Settings != nil {
+		return s.block(withWarnings("✓ No share had to be restored.", warningsOf(done))...)
 	}
 	if len(a.Value.Shares) == 0 {
 		return s.say("✓ No share had to be restored from %s. Its copies continue if it is a writable pool.", scope.Disk)

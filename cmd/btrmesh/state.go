@@ -112,11 +112,12 @@ func stateCommand() command {
 		leaf{
 			name: "backup",
 			args: []string{"[FILE]"}, run: runStateBackup,
-			flags: []cli.Flag{flagWithKey.define("include the private key; anyone who has it can impersonate this appliance")},
+			flags: []cli.Flag{flagWithKey.defineTrue("include the private key, which a restore on a new disk needs")},
 			help: commandDoc{
-				summary:  "Back up members, grants, tasks and settings",
-				details:  "The history is not included. If FILE is -, the backup goes to stdout.",
-				examples: []string{"sudo btrmesh state backup nas-a.backup --with-key"},
+				summary: "Back up members, grants, tasks and settings",
+				details: "Keep it secret, because anyone who has the key can impersonate this appliance. " +
+					"The history is not included. If FILE is -, the backup goes to stdout.",
+				examples: []string{"sudo btrmesh state backup nas-a.backup"},
 			},
 		},
 		leaf{
@@ -146,7 +147,7 @@ type backupResult struct {
 
 func runStateBackup(s *session) error {
 	key := s.has(flagWithKey)
-	a, err := call(s, control.RouteStateBackup, control.BackUpState{WithKey: key})
+	a, err := call(s, control.RouteStateBackup, control.BackUpState{WithKey: &key})
 	if err != nil {
 		return err
 	}
@@ -169,7 +170,7 @@ func runStateBackup(s *session) error {
 		lines = append(lines, "  Keep it secret: it contains the private key of this appliance.")
 	} else {
 		lines = append(lines, "  It does not contain the private key, which would let anyone impersonate this appliance.",
-			"  To restore on another disk, keep a copy of identity.key, too, or use --with-key.")
+			"  To restore on another disk, keep a copy of identity.key, too.")
 	}
 	return s.printResult("state.backup", backupResult{File: file, Bytes: len(content), WithKey: key}, lines...)
 }

@@ -26,6 +26,8 @@ func (a *API) recoveryOptions(ctx context.Context, req control.Recover) (recover
 	options := recovery.Options{
 		Pool: req.Pool, Accept: restore.Tolerance{Missing: req.AllowMissing, Damage: req.SkipDamaged},
 		Adopt: scope.Adopt, Disk: scope.Disk, Place: scope.Place,
+		// Nobody but root may make the daemon run a program.
+		Settings: recovery.SettingsConsent{Digest: scope.Settings, Files: scope.Files && control.IsRoot(ctx)},
 	}
 	sources := slices.DeleteFunc([]bool{scope.Disk != "", scope.Vault != nil, scope.Place != ""}, func(set bool) bool { return !set })
 	switch {
@@ -80,6 +82,9 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		return control.RecoveryPlan{}, err
 	}
 	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}, Restore: describePlan(plan.Plan), Blocked: plan.Blocked}
+	if shown.Settings, err = describeSettings(plan.Settings); err != nil {
+		return control.RecoveryPlan{}, err
+	}
 	for _, disk := range plan.Adopts {
 		shown.Adopts = append(shown.Adopts, control.AdoptedDisk{Pool: disk.Name, Path: disk.Path})
 	}

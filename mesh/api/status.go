@@ -286,10 +286,10 @@ func (a *API) CheckState(context.Context, control.None) (control.StateCheck, err
 	return control.StateCheck{Entries: int64(done.Entries), Bytes: done.Bytes}, nil
 }
 
-// BackUpState returns the state as one file, without the appliance's key unless asked for.
+// BackUpState returns the state as one file, with the appliance's key unless the request declines it.
 func (a *API) BackUpState(_ context.Context, req control.BackUpState) (b control.StateBackup, err error) {
 	var key []byte
-	if req.WithKey {
+	if req.WithKey == nil || *req.WithKey {
 		if key, err = os.ReadFile(a.KeyFile); err != nil {
 			return b, fmt.Errorf("back up the state: %w", err)
 		}

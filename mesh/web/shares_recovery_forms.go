@@ -116,8 +116,10 @@ func (s *Server) replacementOptions(ctx context.Context) (sources, successors []
 	return sources, successors, errors.Join(err, othersErr, targetsErr)
 }
 
-// adoptionsOf identifies the disks that the user agrees to adopt by submitting a plan.
-func adoptionsOf(p control.RecoveryPlan) string { return fmt.Sprint(p.Adopts) }
+// consentOf identifies the disks and settings that the user agrees to by submitting a plan.
+func consentOf(p control.RecoveryPlan) string {
+	return fmt.Sprint(p.Adopts) + cmp.Or(p.Settings, &control.RecoveredSettings{}).Digest
+}
 
 func (s *Server) recoverShares(r *http.Request) (*form.Form, error) {
 	return s.recoverWith(r, control.RecoveryScope{Disk: param(r, "disk"), Sender: param(r, "sender")})
@@ -133,7 +135,7 @@ func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*for
 	f.PlanRestore = func(ctx context.Context) (*form.RestorePreview, error) {
 		p, err := s.recoveryPlan(ctx, req)
 		if err == nil {
-			f.Previewed = adoptionsOf(p)
+			f.Previewed = consentOf(p)
 		}
 		preview := s.locale().previewOf(p.Restore, append(say.NewerSnapshots(p), p.Warnings...)...)
 		s.locale().addRecoverySteps(preview, p)
@@ -144,7 +146,10 @@ func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*for
 		if err != nil {
 			return form.Outcome{}, err
 		}
-		req.Scope.Adopt = r.PostFormValue(form.PreviewedParam) == adoptionsOf(p)
+		req.Scope.Adopt = r.PostFormValue(form.PreviewedParam) == consentOf(p)
+		if req.Scope.Adopt && p.Settings != nil {
+			req.Scope.Settings = p.Settings.Digest
+		}
 		result := form.Done("Recovered the shares. Replication resumes now.")
 		switch {
 		case len(p.Shares) > 0:
@@ -152,6 +157,8 @@ func (s *Server) recoverWith(r *http.Request, scope control.RecoveryScope) (*for
 			result = form.Done("This appliance receives the copies of %s again.", p.Grants[0].Appliance)
 		case len(p.Adopts) > 0:
 			result = form.Done("The new disk is ready for the failback. No share had to be restored.")
+		case p.Settings != nil:
+			result = form.Done("No share had to be restored.")
 		}
 		return s.jobs.runAs(ctx, &job{Title: "Recovering the shares"}, func(ctx context.Context, j *job) (form.Outcome, error) {
 			err := s.API.Recover(ctx, req, j.follow)
@@ -199,6 +206,13 @@ func (l locale) addRecoverySteps(preview *form.RestorePreview, p control.Recover
 		}
 		add("The policy %s comes back.%s", name, rule)
 	}
+	settings := cmp.Or(p.Settings, &control.RecoveredSettings{})
+	for _, c := range settings.Channels {
+		add("The alert channel %s (%s) comes back.", c.Name, c.Kind)
+	}
+	for _, f := range settings.Files {
+		preview.Cautions = append(preview.Cautions, hint.Say("The vault also lists %s. Only root can restore it, in a terminal", f.Path))
+	}
 }
 
 // describeRule states everything that a policy does, because it comes from another machine's records.
@@ -235,7 +249,7 @@ func (s *Server) recoveryFields(ctx context.Context, req *control.Recover) ([]*f
 func (s *Server) recoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
 	p, err := s.API.RecoveryPlan(ctx, req)
 	switch {
-	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || len(p.Grants) > 0 || req.Scope.Disk != "":
+	case err != nil || len(p.Shares) > 0 || len(p.Adopts) > 0 || len(p.Grants) > 0 || p.Settings != nil || req.Scope.Disk != "":
 		return p, err
 	case len(p.Gaps) > 0:
 		var reasons []phrase.Text

@@ -64,7 +64,7 @@ func TestState_RunIsIncrementalAfterCorruption(t *testing.T) {
 	}
 
 	backup, state := filepath.Join(a.Dir, "backup"), filepath.Join(a.Dir, "state")
-	a.Must("state", "backup", "--with-key", backup)
+	a.Must("state", "backup", backup)
 	a.Kill(syscall.SIGKILL)
 	deleted("")(t, state)
 	a.Must("state", "restore", backup, "--state", state)

@@ -39,6 +39,7 @@ import (
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/carried"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/progress"
@@ -81,6 +82,7 @@ type Appliance struct {
 	Net      *stream.Endpoint
 	Gateways *gateways.Service
 	Hooks    hook.Set
+	Settings carried.Host
 	Log      *slog.Logger
 
 	DialBucket s3.Dialer // nil outside simulations
@@ -167,7 +169,7 @@ func New(a Appliance) *Set {
 	})
 	s.VaultJobs = vaultjobs.New(vaultjobs.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,
-		WakeUp: a.WakeUp, Vaults: s.Vaults, Guard: s.Guard, Inventory: s.Inventory, Operations: s.Operations,
+		WakeUp: a.WakeUp, Vaults: s.Vaults, Guard: s.Guard, Inventory: s.Inventory, Operations: s.Operations, Settings: a.Settings,
 		Retry: func(task string) error { return s.Source.Retry(task) }, // it is built later
 		IsAppliance: func(name string) bool {
 			return name == a.Name() || slices.ContainsFunc(a.Peers.Others(), func(m certs.Member) bool { return m.Name == name })
@@ -270,7 +272,7 @@ func New(a Appliance) *Set {
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members, Peers: a.Peers,
 		Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations,
-		Holders: s.Holders, Policies: s.Policies, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs,
+		Holders: s.Holders, Policies: s.Policies, Tasks: s.Tasks, Storage: s.Storage, VaultJobs: s.VaultJobs, Settings: a.Settings,
 		Keys: a.Machine.Keys, Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
 	})
 	s.Failover = failover.New(failover.Deps{

@@ -118,6 +118,7 @@ func (svc *Service) visit(ctx context.Context, p *recoveryPlan) (err error) {
 			return err
 		}
 		p.inherited = append(p.inherited, visit.Setup.Policies...)
+		p.settings = p.settings.With(visit.Setup.Settings)
 		p.noteCaveats(visit.Caveats)
 	case p.options.Disk != "":
 		d, err := svc.openDisk(ctx, p.options.Disk)

@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/carried"
 	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/replication/vaultpool"
@@ -31,6 +32,8 @@ type Options struct {
 	Shares []string // only these, in this order; none means all
 	Adopt  bool     // the owner consents to Rebuild.Adopts
 	Sender certs.ID // a member whose copies this appliance receives again, or zero
+
+	Settings SettingsConsent // to Rebuild.Settings
 
 	// At most one of these is set.
 	Disk  string             // the mount point of a lost appliance's backup disk
@@ -54,6 +57,7 @@ type Rebuild struct {
 	Policies []state.Policy // as they will be stored
 	Adopts   []pools.Place  // the disks that become pools first
 	Grants   []state.Grant  // for Options.Sender
+	Settings carried.Plan
 	Plan     restore.Plan
 	Notices  []finding.Notice
 	Blocked  bool // there are Shares, and none can be restored
@@ -87,6 +91,7 @@ type recoveryPlan struct {
 	policies  []state.Policy // the stored ones
 	// inherited are the policies from vaults that this appliance lacks. Only the owner's key can have written them.
 	inherited []state.Policy
+	settings  carried.Settings // likewise
 }
 
 // lostShare is a share with at least one replica that no task continues, or one whose tasks have outlived it.
@@ -139,6 +144,9 @@ func (svc *Service) Plan(ctx context.Context, options Options) (Rebuild, error) 
 	}
 	shown := Rebuild{Policies: policies, Grants: p.grants, Plan: p.describe(), Notices: append(p.notices, untrustedHolders(p.shares)...)}
 	shown.Blocked = p.isBlocked()
+	if shown.Settings, err = svc.Settings.Plan(p.settings); err != nil {
+		return Rebuild{}, err
+	}
 	for _, v := range svc.poolsToAdopt(ctx, p) {
 		disk, _ := svc.replacementOf(ctx, v)
 		shown.Adopts = append(shown.Adopts, disk)
@@ -198,6 +206,7 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 		return nil, err
 	}
 	p.inherited = svc.VaultJobs.InheritedPolicies()
+	p.settings = svc.VaultJobs.InheritedSettings()
 	svc.askAll(ctx, p)
 	if err := svc.visit(ctx, p); err != nil {
 		return nil, err

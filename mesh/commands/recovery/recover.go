@@ -121,6 +121,7 @@ func (r *recovering) run(ctx context.Context) error {
 	if err := r.reserveNames(ctx, slices.Concat(failed, r.plan.postponed)); err != nil {
 		return err
 	}
+	settingsErr := r.restoreSettings() // before the tasks, whose first snapshots need the hooks
 	// Tasks start last, so that their first snapshots have the nested subvolumes.
 	policies, err := r.policiesFor(r.plan, recovered)
 	if err != nil {
@@ -141,7 +142,7 @@ func (r *recovering) run(ctx context.Context) error {
 		return finding.Is[finding.PolicyKept](n) || finding.Is[finding.NewerVault](n)
 	})
 	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered), unwritable)
-	return r.shortfall(ctx, failed)
+	return cmp.Or(r.shortfall(ctx, failed), settingsErr)
 }
 
 // isBlocked reports whether p has shares, can restore none of them, and has no other work.

@@ -22,6 +22,7 @@ import (
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/carried"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
@@ -45,6 +46,7 @@ type Deps struct {
 	WakeUp  func()           // makes the scheduler plan again
 	Now     func() time.Time // the wall clock
 
+	Settings carried.Host
 	Keys     shares.Keys
 	Rockstor bool // it manages the shares of this machine
 

@@ -23,10 +23,10 @@ type StateCheck struct {
 	Bytes   int64 `json:"bytes"`
 }
 
-// BackUpState requests a backup. The private key allows impersonating the appliance, so it is included only if
-// WithKey is set.
+// BackUpState requests a backup. The private key allows impersonating the appliance, but a restore on a new disk
+// needs it.
 type BackUpState struct {
-	WithKey bool `json:"with_key,omitempty"`
+	WithKey *bool `json:"with_key,omitempty"` // nil means true
 }
 
 // StateBackup is the response to BackUpState.

@@ -49,6 +49,10 @@ type RecoveryScope struct {
 	Vault  *AddVault `json:"vault,omitempty"`  // only for a preview or a test, which read it without a takeover
 	Place  string    `json:"place,omitempty"`  // only for a test: an appliance, a pool, a vault or APPLIANCE:POOL
 
+	// Settings is the digest of RecoveryPlan.Settings, and consents to its channels. Files, if root sets it, adds its files.
+	Settings string `json:"settings,omitempty"`
+	Files    bool   `json:"files,omitempty"`
+
 	// Sender is a member on which this appliance has replaced a target. The recovery lets it write into the pools of its tasks.
 	Sender string `json:"sender,omitempty"`
 }
@@ -95,6 +99,8 @@ type RecoveryPlan struct {
 	Blocked bool          `json:"blocked,omitempty"` // there are Shares, and none can be restored
 
 	Grants []RecoveredGrant `json:"grants,omitempty"` // for RecoveryScope.Sender
+
+	Settings *RecoveredSettings `json:"settings,omitempty"`
 }
 
 // RecoveredGrant is the access to a pool that a recovery gives to a member.

@@ -20,6 +20,7 @@ import (
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/carried"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
@@ -44,6 +45,7 @@ type Deps struct {
 	Now     func() time.Time // the wall clock
 	WakeUp  func()           // makes the scheduler plan again
 
+	Settings   carried.Host
 	Vaults     *vaultpool.Set
 	Guard      *guard.Service
 	Inventory  *inventory.Service
@@ -91,6 +93,9 @@ func (svc *Service) runningTasks(v *vaultpool.Vault) ([]state.Task, error) {
 func (svc *Service) setupFor(v *vaultpool.Vault) (vaultpool.Setup, error) {
 	own, err := svc.Setup(v.PoolName())
 	if err != nil {
+		return vaultpool.Setup{}, err
+	}
+	if own.Settings, err = svc.Settings.Read(); err != nil {
 		return vaultpool.Setup{}, err
 	}
 	return v.WithInherited(own), nil
@@ -160,6 +165,31 @@ func (svc *Service) NoteRecovery() error {
 			s.Inherited.Unsupported = 0
 			s.Inherited.Foreign = 0
 			s.Inherited.Absent = nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// InheritedSettings returns the channels and files that came with the vaults and that no recovery has restored yet.
+func (svc *Service) InheritedSettings() (all carried.Settings) {
+	for _, v := range svc.Vaults.All() {
+		all = all.With(v.State().Inherited.Settings)
+	}
+	return all
+}
+
+// NoteRestoredSettings keeps later recoveries from restoring the inherited channels again, and with files the files too.
+func (svc *Service) NoteRestoredSettings(files bool) error {
+	defer svc.Vaults.RequestAttention()
+	for _, v := range svc.Vaults.All() {
+		err := v.Update(func(s *vaultpool.State) {
+			s.Inherited.Settings.Channels = nil
+			if files {
+				s.Inherited.Settings = carried.Settings{}
+			}
 		})
 		if err != nil {
 			return err

@@ -7,14 +7,17 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/quantity"
+	"btrmesh/mesh/facts/carried"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 )
 
-// Setup is the configuration of an appliance, as far as a recovery from a vault restores it. It has no secrets.
+// Setup is the configuration of an appliance, as far as a recovery from a vault restores it.
 type Setup struct {
 	Tasks    []inventory.Task `json:"tasks,omitempty"`
 	Policies []state.Policy   `json:"policies,omitempty"`
+
+	Settings carried.Settings `json:"settings,omitzero"` // it has secrets, so it is zero for a backup disk
 }
 
 // movedTo returns s for the successor of its appliance. renamed has the new names of that appliance's pools, by their old ones.
@@ -25,7 +28,7 @@ func (s Setup) movedTo(lost, successor certs.ID, renamed map[string]string) Setu
 			*pool = cmp.Or(renamed[*pool], *pool)
 		}
 	}
-	moved := Setup{Tasks: slices.Clone(s.Tasks), Policies: slices.Clone(s.Policies)}
+	moved := Setup{Tasks: slices.Clone(s.Tasks), Policies: slices.Clone(s.Policies), Settings: s.Settings}
 	for i := range moved.Tasks {
 		move(&moved.Tasks[i].Target, &moved.Tasks[i].TargetPool)
 	}
@@ -47,7 +50,7 @@ func (s Setup) Inherited(lost, successor certs.ID, oldPool, newPool string) Setu
 // WithInherited completes the setup of this appliance with what it has inherited with the vault and has not recovered yet.
 func (v *Vault) WithInherited(own Setup) Setup {
 	inherited := v.State().Inherited
-	all := Setup{Tasks: slices.Clone(own.Tasks), Policies: slices.Clone(own.Policies)}
+	all := Setup{Tasks: slices.Clone(own.Tasks), Policies: slices.Clone(own.Policies), Settings: own.Settings.With(inherited.Settings)}
 	writesHere := func(t inventory.Task) bool { return t.Target == v.set.Me && t.TargetPool == v.PoolName() }
 	continued := map[inventory.ReplicaKey]bool{}
 	for _, t := range own.Tasks {

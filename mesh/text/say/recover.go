@@ -17,7 +17,7 @@ import (
 func (s Style) Recovery(p control.RecoveryPlan) []phrase.Text {
 	lines := []string{"Recovery plan:"}
 	switch {
-	case len(p.Shares) > 0, len(p.Adopts) > 0, len(p.Grants) > 0:
+	case len(p.Shares) > 0, len(p.Adopts) > 0, len(p.Grants) > 0, p.Settings != nil:
 	case len(p.Gaps) > 0:
 		lines = []string{"Nothing to recover was found in the places that could be searched."}
 	case len(p.Warnings) > 0:
@@ -62,7 +62,7 @@ func (s Style) recoveredSettings(p control.RecoveryPlan) (lines []string) {
 		}
 		lines = append(lines, line)
 	}
-	return lines
+	return append(lines, RecoveredSettings(p.Settings)...)
 }
 
 func recoveryWarnings(p control.RecoveryPlan) (lines []string) {
