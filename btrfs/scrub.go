@@ -103,7 +103,7 @@ func (s *scrubber) open(uuid UUID) (*scrubbed, error) {
 	root, err := s.pool.OpenUUID(uuid)
 	if err != nil {
 		sub.release()
-		if errors.Is(err, fs.ErrNotExist) {
+		if errors.Is(err, ErrNotSubvolume) || errors.Is(err, fs.ErrNotExist) {
 			return nil, nil
 		}
 		return nil, err

@@ -58,7 +58,7 @@ var kinds = map[string]string{
 	"receive.list":          "receive list",
 	"receive.history":       "receive history vm@nas-a",
 	"state.check":           "state check",
-	"verify":                "verify photos@nas-a",
+	"verify":                "verify photos@nas-a --deep=false",
 	"replica.list":          "replica list",
 	"restore":               "restore photos@nas-a --as photos-rescue",
 	"replica.delete":        "replica delete photos@nas-a --yes",

@@ -198,5 +198,6 @@ func runReplicaRepair(s *session) error {
 				quantity.Count(one.Repair.Files, "file"), one.Replica, s.Units.Size(one.Repair.FetchedBytes), one.Compared))
 		}
 	}
+	lines = append(lines, warningLines(v.Spoilt, "")...)
 	return s.block(lines...)
 }

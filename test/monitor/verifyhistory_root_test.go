@@ -45,15 +45,13 @@ func TestVerify_FindsDamageInAnOldSnapshot(t *testing.T) {
 	if code != 11 || !strings.Contains(out, "files cannot be read in 1 older snapshot") {
 		t.Errorf("status: exit %d: %s", code, out)
 	}
-	t.Log(out)
-	restored := filepath.Join(t.TempDir(), "kept")
-	a.Must("restore", "photos/kept", "--to", restored)
-	if got, err := os.ReadFile(restored); !bytes.Equal(got, bytes.Repeat([]byte("kept "), 2000)) {
-		t.Errorf("the intact file has %d bytes: %v", len(got), err)
+	const safe = `"state":"safe"`
+	if out, _, _ := a.Run("status", "--json"); strings.Contains(out, safe) {
+		t.Errorf("the share is safe: %s", out)
 	}
-	t.Log(b.Run("replica", "repair", "photos@nas-a"))
+	b.Must("replica", "repair", "photos@nas-a")
 	a.Must("verify", "photos")
-	if out, _, _ := a.Run("status"); strings.Contains(out, "damaged") {
+	if out, _, _ := a.Run("status", "--json"); !strings.Contains(out, safe) {
 		t.Errorf("after the owner accepted the loss, status says: %s", out)
 	}
 }
@@ -73,6 +71,10 @@ func TestVerify_StartsAfterAChecksumErrorEvenWithoutTheSource(t *testing.T) {
 		out, _, _ := b.Run("status")
 		return strings.Contains(out, "files cannot be read in 1 older snapshot")
 	})
+	b.Must("restore", "photos@nas-a", "--as", "back") // the newest snapshot stays usable
+	if got, err := os.ReadFile(filepath.Join(b.Pool.Path(), "back/kept")); !bytes.Equal(got, bytes.Repeat([]byte("kept "), 2000)) {
+		t.Errorf("the intact file has %d bytes: %v", len(got), err)
+	}
 	b.Must("replica", "repair", "photos@nas-a")
 	if out := b.Must("verify", "photos@nas-a"); !strings.Contains(out, "its source is offline") {
 		t.Errorf("verify printed: %s", out)
