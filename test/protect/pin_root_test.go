@@ -35,8 +35,9 @@ func TestPin_OutlastsTheSourceOnATargetThatWasAway(t *testing.T) {
 	a.Kill(syscall.SIGKILL)
 	b.Must("restore", "photos@nas-a", "--at", pinned, "--as", "back")
 	b.InPool("grep -x signed back/state && grep -x signed back/raw/state")
-	b.Must("snapshot", "unpin", "photos@nas-a", pinned)
 	if out := b.Must("snapshot", "list", "photos/raw@nas-a"); !strings.Contains(out, "pinned by its source") {
 		t.Errorf("the part has no pin:\n%s", out)
 	}
+	b.Must("snapshot", "unpin", "photos@nas-a", pinned)
+	b.Must("snapshot", "delete", "photos@nas-a", pinned, "--yes") // the pin of the part would prevent that
 }

@@ -100,10 +100,14 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry b
 		if err := svc.noteAcknowledged(pool, s, []catalog.Item{item}); err != nil {
 			return Change{}, err
 		}
-		if s.Replica == nil { // first, so that a repeated command still finds the pin of the share
-			if err := svc.Catalog.In(pool).UnpinSavedParts(ctx, item.Entry); err != nil {
-				return Change{}, err
-			}
+		// The parts come first, so that a repeated command still finds the pin of the share.
+		if _, isFollowed := item.Pin(model.PinSource); isFollowed && s.Replica != nil {
+			err = svc.Catalog.In(pool).UnpinFollowedParts(ctx, s.Replica.Source, item.Local)
+		} else if s.Replica == nil {
+			err = svc.Catalog.In(pool).UnpinSavedParts(ctx, item.Entry)
+		}
+		if err != nil {
+			return Change{}, err
 		}
 		return change, svc.Catalog.In(pool).Unpin(item.Local)
 	})

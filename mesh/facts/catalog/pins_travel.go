@@ -178,3 +178,34 @@ func followPin(present model.Pin, wanted *wire.Pin, stated wire.Pins, now time.T
 	}
 	return next
 }
+
+// UnpinFollowedParts removes the pins that the source has set on the parts of a received snapshot, at any depth. Any one of
+// them would keep the whole state. A part keeps its pin while another snapshot with such a pin lists it.
+func (p *Pool) UnpinFollowedParts(ctx context.Context, source string, outer btrfs.UUID) error {
+	r, err := p.read()
+	if err != nil {
+		return err
+	}
+	nesting, err := r.replicaNesting(ctx, source)
+	if err != nil {
+		return err
+	}
+	released := map[btrfs.UUID]bool{outer: true}
+	keepsPin := func(snapshot btrfs.UUID) bool {
+		return !released[snapshot] && protections{pins: r.pins}.hasPin(snapshot, model.PinSource)
+	}
+	for pending := []btrfs.UUID{outer}; len(pending) > 0; pending = pending[1:] {
+		for part := range r.pins {
+			enclosing := nesting.partOf[part]
+			if !keepsPin(part) || !slices.Contains(enclosing, pending[0]) || slices.ContainsFunc(enclosing, keepsPin) {
+				continue
+			}
+			if err := p.RemovePin(part, model.PinSource); err != nil {
+				return err
+			}
+			released[part] = true
+			pending = append(pending, part)
+		}
+	}
+	return nil
+}
