@@ -106,7 +106,7 @@ func TestDamage_HidesFileNamesFromReadOnlyClients(t *testing.T) {
 		a.Trigger(task, false)
 		b.DamageReplica("secret-name")
 		for role, wantName := range map[control.Access]bool{control.Read: false, control.Change: true} {
-			answer := b.Request(role, "POST", "/v1/verify", "{}").Body.String()
+			answer := b.Request(role, "POST", "/v1/verify", `{"deep":false}`).Body.String()
 			if !strings.Contains(answer, problem.CodeReplicaDamaged) || strings.Contains(answer, "secret-name") != wantName {
 				f.T.Errorf("role %v gets %s", role, answer)
 			}
