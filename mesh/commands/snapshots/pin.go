@@ -48,7 +48,11 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req PinRequest) (Change,
 			return Change{Snapshots: change.Snapshots, Pin: &pin}, nil
 		}
 		change = svc.withReach(change, s, item, list)
-		return change, svc.RequestRuns(change.Reached)
+		parts, err := svc.Catalog.In(pool).PartsOf(ctx, item.Source)
+		if err != nil {
+			return Change{}, err
+		}
+		return change, svc.RequestRuns(change.Reached, parts)
 	})
 }
 

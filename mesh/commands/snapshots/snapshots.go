@@ -44,8 +44,8 @@ type Deps struct {
 	CaptureAnew func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
 	// Send adds a snapshot and its parts to the backlogs of tasks and requests their runs.
 	Send func(context.Context, *pools.Pool, btrfs.Snapshot, []state.Task) error
-	// RequestRuns requests runs of tasks and of their parts.
-	RequestRuns func([]state.Task) error
+	// RequestRuns requests runs of tasks and of those for the parts of a snapshot.
+	RequestRuns func(tasks []state.Task, parts []catalog.Entry) error
 	// Forecast asks a full place what thinning would do.
 	Forecast func(ctx context.Context, holder certs.ID, q thinning.Question) (thinning.Forecast, error)
 }

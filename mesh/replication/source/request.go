@@ -3,9 +3,9 @@ package source
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/facts/catalog"
 	"btrmesh/state"
 )
 
@@ -21,8 +21,8 @@ func (svc *Service) RequestRun(name string, base btrfs.UUID) error {
 	})
 }
 
-// RequestWithParts requests runs of tasks, and of those that copy their parts to the same places.
-func (svc *Service) RequestWithParts(tasks []state.Task) error {
+// RequestWithParts requests runs of tasks, and of those that copy the given parts of a snapshot to the same places.
+func (svc *Service) RequestWithParts(tasks []state.Task, parts []catalog.Entry) error {
 	defer svc.WakeUp()
 	return svc.Store.Update(func(tx *state.Tx) error {
 		all, err := tx.Tasks()
@@ -30,9 +30,8 @@ func (svc *Service) RequestWithParts(tasks []state.Task) error {
 			return fmt.Errorf("read tasks: %w", err)
 		}
 		for _, other := range all {
-			goesAlong := func(t state.Task) bool {
-				return t.Name == other.Name || takesTogether(t, other, strings.HasPrefix(other.Share, t.Share+"/"))
-			}
+			isPart := slices.ContainsFunc(parts, func(part catalog.Entry) bool { return part.Share == other.ShareUUID })
+			goesAlong := func(t state.Task) bool { return t.Name == other.Name || takesTogether(t, other, isPart) }
 			if !other.Enabled || !slices.ContainsFunc(tasks, goesAlong) {
 				continue
 			}
