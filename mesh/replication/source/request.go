@@ -2,8 +2,10 @@ package source
 
 import (
 	"fmt"
+	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/facts/catalog"
 	"btrmesh/state"
 )
 
@@ -16,6 +18,28 @@ func (svc *Service) RequestRun(name string, base btrfs.UUID) error {
 				t.RunRequested = svc.Now()
 			}
 		})
+	})
+}
+
+// RequestWithParts requests runs of tasks, and of those that copy the given parts of a snapshot to the same places.
+func (svc *Service) RequestWithParts(tasks []state.Task, parts []catalog.Entry) error {
+	defer svc.WakeUp()
+	return svc.Store.Update(func(tx *state.Tx) error {
+		all, err := tx.Tasks()
+		if err != nil {
+			return fmt.Errorf("read tasks: %w", err)
+		}
+		for _, other := range all {
+			isPart := slices.ContainsFunc(parts, func(part catalog.Entry) bool { return part.Share == other.ShareUUID })
+			goesAlong := func(t state.Task) bool { return t.Name == other.Name || takesTogether(t, other, isPart) }
+			if !other.Enabled || !slices.ContainsFunc(tasks, goesAlong) {
+				continue
+			}
+			if err := tx.ChangeTask(other.Name, func(t *state.Task) { t.RunRequested = svc.Now() }); err != nil {
+				return fmt.Errorf("request a run of %s: %w", other.Name, err)
+			}
+		}
+		return nil
 	})
 }
 
