@@ -47,8 +47,11 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req fileapi.Re
 		err = fail.BadDestination(dest.name, "the directory "+path.Dir(dest.name)+" does not exist")
 	case dest.Exists && dest.IsDir != file.IsDir():
 		err = fail.BadDestination(dest.name, filetree.ErrConflict.Error())
-	case slices.Contains(b.Pools, name): // a merge could reach the pool's private directory
+	case slices.Contains(b.Pools, name) && (req.Overwrite || !h.isOriginalPlace(dest)): // a merge could reach its private directory
 		err = fail.BadDestination(dest.name, "it is the top directory of a pool")
+		if h.isOriginalPlace(dest) {
+			err = problem.AsError(err).Hint(hint.Rollback.For(h.share.Name).Intro("to return all its files to an earlier state"))
+		}
 	default:
 		return dest, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
@@ -184,6 +185,9 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 		}
 	}
 	rel, _ := filetree.Rel(f.history.path, name)
+	if slices.Contains(f.browser.Pools, shell.UnescapePath(f.dest.name)) && nesting.Contains(btrfs.DirName, rel) {
+		return nil // no snapshot of a pool's top has it, unless its holder lies
+	}
 	dest, err := f.spelling.open(rel)
 	if errors.Is(err, filetree.ErrSymlink) || errors.Is(err, syscall.ENOTDIR) {
 		return nil // a directory above it was replaced, which was reported when it was visited

@@ -143,6 +143,12 @@ func (a *API) uncopiedBy(ctx context.Context, p control.Policy, disks []string) 
 	if err != nil {
 		return append(sentences, "the other disks were not checked: "+err.Error())
 	}
+	found.ReadOnly = slices.DeleteFunc(found.ReadOnly, func(dir string) bool { // its task may be too new for the report
+		return slices.ContainsFunc(p.Selected, func(s control.PolicyShare) bool {
+			v, _ := a.Engine.Pools.Named(s.Pool)
+			return path.Join(v.Path, s.Share) == dir
+		})
+	})
 	if text := apiview.UncopiedText(found); text != "" {
 		sentences = append(sentences, text)
 	}

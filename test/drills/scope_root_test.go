@@ -16,7 +16,8 @@ type touchedShare struct {
 }
 
 // originalNames undoes the changes of names in a failover to Rockstor.
-var originalNames = strings.NewReplacer("@home", "@/home", "@root", "@", "Family-Photos", "Family Photos", "projects-2", "projects")
+var originalNames = strings.NewReplacer("@home", "@/home", "@root", "@", "Family-Photos", "Family Photos", "projects-2", "projects",
+	"top-of-nas-a", "_top")
 
 // touchedBy returns every share in the JSON output of a dry run.
 func touchedBy(r result) ([]touchedShare, error) {

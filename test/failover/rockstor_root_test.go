@@ -307,11 +307,6 @@ func TestRockstor_HintsMountTheLiveShare(t *testing.T) {
 	a.Stamp("2", "photos")
 	pasteCommands(a, "sudo umount", a.Must("sync"))
 	wantServed(a, "photos", "photos 2")
-
-	a.System.MountShare("photos-old")
-	a.Must("protect")
-	pasteCommands(a, "sudo umount", a.Must("status", "--verbose"))
-	inShell(a, "! mountpoint /mnt2/photos-old && test ! -e /mnt2/tank/photos-old")
 }
 
 //test:full

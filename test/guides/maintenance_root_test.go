@@ -59,7 +59,7 @@ func TestAdoptCopies_NamesAPinThatOnlyTheOldDiskHas(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
 	r.A.Must("protect", "--keep-target", "1", "--yes")
-	r.A.Must("snapshot", "create", "photos", "--pin")
+	r.A.Must("snapshot", "create", "photos", "--pin", "--with-copies=false")
 	pinned := r.B.SnapshotNames("photos@nas-a")[0]
 	r.Write(r.A, "second")
 	r.A.Must("sync")

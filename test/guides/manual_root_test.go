@@ -61,7 +61,7 @@ func TestManual_Files(t *testing.T) {
 	r.Follow("files.md", "Test a restore")
 	r.Write(r.A, "overwritten")
 	r.Follow("files.md", "Restore an earlier version")
-	wantPhoto(r, r.A, ".", "first")
+	r.A.InPool("cmp photos/beach.jpg photos/beach-old.jpg")
 	wantPhoto(r, r.A, "photos", "first")
 
 	share := filepath.Join(r.A.Pool.Path(), "photos")

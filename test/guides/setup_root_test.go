@@ -169,7 +169,7 @@ func TestManual_Space(t *testing.T) {
 	photos := filepath.Join(r.A.Pool.Path(), "photos")
 	lab.Fill(t, photos, "video", 48<<20)
 	r.Follow(page, "Estimate the space")
-	r.A.Must("protect", "--keep-source", "1", "--yes")
+	r.A.Must("protect", "--keep-source", "1", "--keep-target", "24", "--yes")
 	r.A.Must("sync")
 
 	for range 2 {

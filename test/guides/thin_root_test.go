@@ -16,7 +16,7 @@ func TestGuide_KeepAFullPlaceCurrent(t *testing.T) {
 	t.Parallel()
 	r := lab.ReaderOf(lab.NewWithPoolSize(t, 512<<20, "nas-a", "nas-b"))
 	lab.Pair(r.A, r.B)
-	r.A.Must("protect", "--yes")
+	r.A.Must("protect", "--keep-target", "24", "--yes")
 	photos := filepath.Join(r.A.Pool.Path(), "photos")
 	for range 4 {
 		lab.Fill(t, photos, "video", 48<<20)

@@ -149,3 +149,21 @@ func TestFullPlace_HintIsTheSmallestLossThatMakesRoom(t *testing.T) {
 		a.WantSynced()
 	})
 }
+
+func TestFullPlace_SendsOneAlertForItsThinning(t *testing.T) {
+	meshtest.WithAlertPair(t, func(m *meshtest.AlertMesh) {
+		m.A.NewShare("photos", map[string]string{"version": "0"})
+		m.A.NewShare("photos/raw", map[string]string{"version": "0"})
+		m.A.MustProtect(control.SetPolicy{To: []string{"nas-b"}})
+		p := &fillingPlace{a: m.A, b: m.B}
+		p.fill(4, 0)
+		m.DiscardAlerts()
+		m.A.MustProtect(control.SetPolicy{Set: task.Patch{KeepAtLeast: new("last=1")}})
+		for range 2 {
+			p.replaceVideo("photos/raw", 1)
+			m.A.WantSynced()
+			time.Sleep(10 * time.Minute)
+		}
+		m.WantAlerts(time.Minute, "nas-a note "+warncode.PlaceThinned)
+	})
+}

@@ -95,6 +95,8 @@ func TestTop_IsCopiedRestoredRolledBackAndRecovered(t *testing.T) {
 			}
 			a.Must("restore", a.Pool.Path()+"/music/live/one")
 			a.InPool("grep song music/live/one; rm -r music")
+			a.Must("restore", a.Pool.Path())
+			a.InPool("grep song music/live/one; grep bad note.txt; rm -r music")
 			a.Must("restore", "_top", "--as", "beside", "--at", good[len(good)-1])
 			a.InPool("grep song beside/music/live/one; test ! -e beside/.btrmesh; test ! -e beside/photos; btrfs subvolume delete beside")
 
@@ -160,7 +162,9 @@ func TestPolicy_CopiesReadOnlyArchives(t *testing.T) {
 	a.InPool(`for s in archive photos/2019 gone; do btrfs subvolume create $s; echo old > $s/file; btrfs property set -ts $s ro true; done
 		mkdir imported; btrfs send gone | btrfs receive imported; btrfs subvolume delete gone
 		btrfs subvolume snapshot -r photos photos-yesterday`)
-	a.Must("protect")
+	if result := a.Must("protect"); strings.Contains(result, "has no copy") {
+		t.Errorf("an archive is said to have no copy:\n%s", result)
+	}
 	wantAllSafe(a)
 	wantAllSafe(a)
 	if list := b.Must("replica", "list"); strings.Contains(list, "yesterday") {

@@ -78,7 +78,8 @@ func (p *Plan) checkIdle(ctx context.Context) error {
 			continue
 		}
 		if step.Live.ReadOnly && !p.Kind.IsTakeover() {
-			return problem.Errorf(problem.CodeShareHandedOver, "%s is read-only, as after a handover.", step.Live.Name).Hint(hint.Status)
+			return problem.Errorf(problem.CodeShareHandedOver, "%s is read-only, as after a handover.", step.Live.Name).Hint(hint.Status).
+				Hint(hint.Restore.For(step.Live.Name).With("--as", step.Live.Name+"-restored").Intro("if it is an archive, restore it beside itself"))
 		}
 		if err := CheckIdle(ctx, p.Pool, step.Live.Share, p.folderOf(step)); err != nil {
 			return p.explain(step, err)
