@@ -84,7 +84,7 @@ func taskCommand() command {
 			name: "archive", args: task, dry: true, run: forEachTask(runTaskArchive),
 			help: commandDoc{
 				summary:  "Stop a task and hide it from lists",
-				details:  "Its history, snapshots and replica are kept. btrmesh task enable brings it back.",
+				details:  "The tasks that it brought for nested subvolumes stop too. History, snapshots and replicas are kept. btrmesh task enable brings it back.",
 				examples: []string{"sudo btrmesh task archive photos-nas-b"},
 			},
 		},

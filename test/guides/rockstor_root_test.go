@@ -95,7 +95,7 @@ func TestManual_Rockstor(t *testing.T) {
 
 	r.A.System.DeleteVisibleSnapshot("photos", "daily")
 	r.A.Must("sync")
-	lab.WantShares("safe safe safe", r.A)
+	lab.WantShares("safe safe safe safe", r.A) // the restored file has made the top a share
 }
 
 //test:full

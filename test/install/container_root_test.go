@@ -56,14 +56,14 @@ func TestContainer_ShareAroundItsRootIsNotTheSystem(t *testing.T) {
 	b.Start()
 	lab.Pair(a, b)
 	wantLocalPools(t, a, "ssd tank")
-	if out := a.Must("protect"); strings.Contains(out, "operating system") || !strings.Contains(out, "/mnt/ssd/loose") {
+	if out := a.Must("protect"); strings.Contains(out, "operating system") || !strings.Contains(out, "_top") {
 		t.Errorf("the pool is taken for the system's disk:\n%s", out)
 	}
 	a.Must("sync")
 	a.Must("notice", "dismiss", "daemon.isolated_volume") // the test's mounts are private
-	lab.WantShares("safe", a)
-	if shares := lab.Items[control.Share](a, "share", "list"); len(shares) != 1 {
-		t.Errorf("the shares are %+v, want only apps", shares)
+	lab.WantShares("safe safe", a)
+	if shares := lab.Items[control.Share](a, "share", "list"); len(shares) != 2 {
+		t.Errorf("the shares are %+v, want only apps and _top", shares)
 	}
 	if got := lab.ReadText(t, b.Newest("nas-a", "apps")+"/config"); got != "own\n" {
 		t.Errorf("the copy has %q", got)

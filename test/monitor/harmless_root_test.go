@@ -25,7 +25,7 @@ func TestMountInsideShare_WarnsOnlyOfFilesWithoutACopy(t *testing.T) {
 	a, b, share := lab.TwoPaired(t)
 	a.InPool("mkdir photos/m; truncate -s 4M photos/image; mkfs.ext4 -q photos/image; cp photos/image outside")
 	t.Cleanup(func() { _ = syscall.Unmount(share+"/m", syscall.MNT_DETACH) }) // the test may have failed before a mount
-	a.Must("protect")
+	a.Must("protect", "--all", "--exclude", "_top")
 	a.Must("sync")
 	for _, step := range []struct{ command, notice string }{
 		{"mount -t tmpfs tmpfs photos/m; mkdir photos/m/sessions", "it is empty"},
@@ -59,7 +59,7 @@ func TestSameDisk_WarnsOnlyWhileAShareDependsOnIt(t *testing.T) {
 	defer lab.MustRun(t, "umount", "--lazy", disk)
 	a.Must("vault", "add", "box", disk+"/vault", "--key-file", a.Dir+"/key")
 	a.Must("protect", "photos", "--yes")
-	a.Must("protect", "--to", "box", "--yes")
+	a.Must("protect", "--to", "box", "--all", "--exclude", "_top", "--yes")
 	a.Must("sync")
 	wantOnlyNotice("on the same disk", a, b)
 

@@ -135,8 +135,9 @@ func TestRepair_SourceDamageHintsRestoreTheFile(t *testing.T) {
 
 	f.Shell(`seq 2 99999 >file`)
 	btrfstest.CorruptAt(t, f.A.Pool, file, 0)
-	_, hints, _ = f.A.Run("task", "run", "photos-nas-b", "--wait")
-	pasteLast(f.A, hints)
+	f.A.Must("task", "run", "photos-nas-b", "--wait")
+	first, _, _ := strings.Cut(f.A.AwaitWarning("share.unreadable_files").Hints[0].String(), "#")
+	pasteLast(f.A, first)
 	f.WantText("file", want)
 	f.Commit(`true`)
 	lab.WantEqual(f.A, f.B, "photos-nas-b", "photos")

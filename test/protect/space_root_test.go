@@ -73,7 +73,7 @@ func TestSpace_HintForAFullTargetMakesTheRunFit(t *testing.T) {
 	b.Start()
 	lab.Pair(a, b)
 	photos := a.Share("photos")
-	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "1h", "--keep-source", "1")
+	a.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "1h", "--keep-source", "1", "--when-full", "stop")
 	var refusal string
 	for i, code := 0, 0; code == 0 && i < 20; i++ {
 		lab.Fill(t, photos, "video", 48<<20)

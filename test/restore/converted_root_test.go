@@ -44,7 +44,7 @@ func namedRestore(t *testing.T, a *lab.Appliance, args ...string) []string {
 //test:full
 func TestRestore_NamesTheFolderOfAPartWithoutCopy(t *testing.T) {
 	t.Parallel()
-	a, b, before := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+	a, b, before := newFolderLab(t, "task", "add", "photos", "--recursive=false", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
 	wantOutput(t, a, "no longer be copied to nas-b:tank", "share", "convert", "photos/raw", "--dry-run")
 	a.Must("share", "convert", "photos/raw")
 	a.Run("sync") // it reports the part
@@ -107,7 +107,7 @@ func TestRollback_ReturnsToBeforeAConversion(t *testing.T) {
 //test:full
 func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
 	t.Parallel()
-	a, b, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+	a, b, _ := newFolderLab(t, "task", "add", "photos", "--recursive=false", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
 	a.Must("share", "convert", "photos/raw")
 	a.InPool(`echo new >photos/later`)
 	a.Run("sync") // it reports the part

@@ -16,12 +16,12 @@ func TestRecover_FollowsAConvertedPartToItsFolder(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+			a, _, _ := newFolderLab(t, "task", "add", "photos", "--recursive=false", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
 			a.Must("share", "convert", "photos/raw")
 			a.Must("share", "convert", "photos/raw/2026")
 			a.InPool(`for top in good photos; do mv $top/` + c.from + ` $top/` + c.to + `; done`)
 			if c.copied != "" {
-				a.Must("task", "add", c.copied, "--to", "nas-b", "--every", "1h", "--keep-target", "1")
+				a.Must("task", "add", c.copied, "--recursive=false", "--to", "nas-b", "--every", "1h", "--keep-target", "1")
 			}
 			for range 2 {
 				a.InPool(`echo more | tee -a good/log >>photos/log`)
@@ -41,7 +41,7 @@ func TestRecover_FollowsAConvertedPartToItsFolder(t *testing.T) {
 //test:full
 func TestRecover_DoesNotCallAPartInARestoredFolderLost(t *testing.T) {
 	t.Parallel()
-	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	a, _, _ := newFolderLab(t, "task", "add", "photos", "--recursive=false", "--to", "nas-b", "--every", "1h")
 	parts := []string{"photos/raw", "photos/raw/2026"}
 	for _, part := range parts {
 		a.Must("share", "convert", part)
@@ -61,7 +61,7 @@ func TestRecover_DoesNotCallAPartInARestoredFolderLost(t *testing.T) {
 //test:full
 func TestConvert_RefusesMoreThanASnapshotCanRecord(t *testing.T) {
 	t.Parallel()
-	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	a, _, _ := newFolderLab(t, "task", "add", "photos", "--recursive=false", "--to", "nas-b", "--every", "1h")
 	deep := "photos/" + strings.Repeat(strings.Repeat("&", 240)+"/", 4) // its record takes 7 bytes for each character
 	a.InPool(`for n in 1 2 3 4; do mkdir -p '` + deep + `'$n; done`)
 	for _, name := range []string{"1", "2", "3"} {
@@ -79,7 +79,7 @@ func TestConvert_RefusesMoreThanASnapshotCanRecord(t *testing.T) {
 //test:full
 func TestRecover_HintFindsAFolderThatWasRenamedBeforeItsConversion(t *testing.T) {
 	t.Parallel()
-	a, _, _ := newFolderLab(t, "task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	a, _, _ := newFolderLab(t, "task", "add", "photos", "--recursive=false", "--to", "nas-b", "--every", "1h")
 	good := t.TempDir() + "/good"
 	a.InPool(`mv photos/raw photos/negatives; cp -a good ` + good)
 	a.Must("share", "convert", "photos/negatives")

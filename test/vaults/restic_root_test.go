@@ -121,7 +121,8 @@ var resticUses = map[string]struct {
 		}
 		must(u.t, cmd.Run())
 	}},
-	"recover":         {use: runs("forget --keep-last 1; recover"), deletes: true, warning: "passed over 1 snapshot"},
+	// restic 0.20.0 fails at random to recover more than one root.
+	"recover":         {use: runs("forget --keep-last 1 --path /photos; recover"), deletes: true, warning: "passed over 1 snapshot"},
 	"migrate, unlock": {use: runs("migrate upgrade_repo_v2; unlock --remove-all")},
 	"backup":          {use: func(u *resticUser) { u.run("backup --tag btrmesh", u.fileWith("other")) }, warning: "passed over 1 snapshot"},
 	"key add": {use: func(u *resticUser) {
@@ -394,7 +395,7 @@ func TestVault_SuggestedThinningMakesRoomInTheNextRun(t *testing.T) {
 	share := a.Share("photos")
 	a.Start()
 	a.Must("vault", "add", "usb", vault, "--key-file", filepath.Join(a.Dir, "key"))
-	a.Must("protect", "--to", "usb", "--every", "1h", "--yes")
+	a.Must("protect", "--to", "usb", "--every", "1h", "--keep-target", "24", "--yes")
 	stderr, code := "", 0
 	for run := 0; code == 0 && run < 10; run++ {
 		lab.WriteRandom(t, filepath.Join(share, "large"), 10<<20)

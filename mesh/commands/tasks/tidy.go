@@ -25,7 +25,29 @@ import (
 
 // Archive stops a task and hides it.
 func (svc *Service) Archive(ctx context.Context, name string, dry bool) (Change, error) {
-	return svc.setEnabled(ctx, name, dry, lifecycle.Archive)
+	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Archive)
+	if err != nil || dry || !change.Task.Recursive {
+		return change, err
+	}
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return change, fmt.Errorf("read tasks: %w", err)
+	}
+	for _, part := range all {
+		if !cameWith(part, change.Task) {
+			continue
+		}
+		if _, err := svc.setEnabled(ctx, part.Name, false, lifecycle.Archive); err != nil {
+			return change, err
+		}
+	}
+	return change, nil
+}
+
+// cameWith reports whether the task part sends a nested subvolume of the share of t, to the same place and under no policy.
+func cameWith(part, t state.Task) bool {
+	hasSamePlace := part.Target == t.Target && part.TargetPool == t.TargetPool
+	return hasSamePlace && part.Policy == "" && part.Pool == t.Pool && strings.HasPrefix(part.Share, t.Share+"/")
 }
 
 // checkNotReplaced returns an error if another task has taken the place of the archived task t.

@@ -43,7 +43,7 @@ func (f *FileLab) Commit(script string) string {
 	f.Shell(script)
 	if !f.added {
 		f.added = true
-		f.A.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600",
+		f.A.Must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--recursive=false",
 			"--keep-source", "1", "--keep-target", "last=1000")
 	}
 	f.A.Must("task", "run", "photos-nas-b", "--wait")
