@@ -105,9 +105,13 @@ func TestIgnore_AgreesWithRestic(t *testing.T) {
 		f.check(err)
 		var want []string
 		for line := range strings.Lines(string(output)) {
-			var message struct{ Item string }
+			var message struct {
+				Type string `json:"message_type"`
+				Item string
+			}
 			f.check(json.Unmarshal([]byte(line), &message))
-			if name, isInside := strings.CutPrefix(message.Item, f.share+"/"); isInside && !strings.HasSuffix(message.Item, "/") {
+			name, isInside := strings.CutPrefix(message.Item, f.share+"/")
+			if message.Type == "verbose_status" && isInside && !strings.HasSuffix(message.Item, "/") {
 				want = append(want, name)
 			}
 		}

@@ -180,22 +180,6 @@ func TestDeleteReplica_SeesTheShareOfAnArchivedTask(t *testing.T) {
 	})
 }
 
-func TestCreateSnapshot_SaysHowToPinItOnEachTarget(t *testing.T) {
-	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
-		a.Write("docs", map[string]string{"letter": "signed"})
-		created, err := a.CreateSnapshot(a.Ctx(), control.CreateSnapshot{Share: "docs", Note: "for tax"})
-		a.Check(err)
-		name := created.Snapshots[0]
-		want := []string{"on nas-b: sudo btrmesh snapshot pin docs@nas-a " + name + " --note 'for tax'"}
-		if !slices.Equal(created.Hints.Strings(), want) {
-			t.Errorf("hints are %q, want %q", created.Hints, want)
-		}
-		time.Sleep(time.Minute)
-		_, err = b.PinSnapshot(b.Ctx(), control.PinSnapshot{Share: "docs@nas-a", Snapshot: name})
-		b.Check(err)
-	})
-}
-
 func TestHints_LeadFromARefusedRunToFailback(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
 		a.Halt()

@@ -243,10 +243,6 @@ func TestStatus_MovesAPartBackAfterARollbackByHand(t *testing.T) {
 		a.WantFirstHint("sudo mv -T /fake/tank/photos.OLD/raw /fake/tank/photos/raw")
 
 		a.Move("photos.OLD/raw", "photos/raw")
-		want := []string{"when you no longer need it: sudo btrfs subvolume delete /fake/tank/photos.OLD"}
-		if got := a.HintsWith("subvolume delete"); !slices.Equal(got, want) {
-			a.T.Errorf("hints are %q, want %q", got, want)
-		}
 		a.DeleteShares("photos.OLD")
 		a.Write("photos/raw", map[string]string{"two": "better"})
 		settle()

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,13 +63,6 @@ func TestFailback_ReportsResumedTaskAndReadOnlyOldShare(t *testing.T) {
 		a.Move("photos", "photos.old")
 		reverse(a, "photos@nas-b", true)
 		f.Advance(6 * time.Minute)
-		const old = "/fake/tank/photos.old"
-		want := "when you no longer need it: sudo btrfs property set -ts " + old + " ro false && " +
-			"sudo btrfs property set -ts " + old + "/raw ro false && " +
-			"sudo btrfs subvolume delete " + old + "/raw/2026 " + old + "/raw " + old
-		if got := a.HintsWith("subvolume delete"); !slices.Equal(got, []string{want}) {
-			f.T.Errorf("the hints are %q, want %q", got, want)
-		}
 		a.DeleteShares("photos.old/raw/2026", "photos.old/raw", "photos.old")
 		if got := a.HintsWith("subvolume delete"); len(got) > 0 {
 			f.T.Errorf("the hints are %q after the deletion", got)

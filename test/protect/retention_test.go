@@ -119,6 +119,7 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 	meshtest.SkipIfRace(t)
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		t := f.T
+		a.RestartWithRetention(task, 2, "24")
 		for i := range 6 {
 			a.Write("photos", map[string]string{"big": meshtest.Blob(byte(i), 1<<20)})
 			time.Sleep(time.Minute)

@@ -108,6 +108,7 @@ func TestSpace_NamesTheStateBeforeARollback(t *testing.T) {
 //test:full
 func TestSpace_FullTargetNamesADeletionThatIsEnough(t *testing.T) {
 	withProtectedPhotos(t, func(a, b *meshtest.Member) {
+		a.MustProtect(control.SetPolicy{Set: stopWhenFull()})
 		rewriteVideo(a, "bcdefgh")
 		b.Fake.Resize(9000) // more than the reserve is free, but too little for the run
 		a.Write("photos", map[string]string{"video": strings.Repeat("z", 2000)})
@@ -202,7 +203,7 @@ func TestPurge_NamesLossesAndNothingReturns(t *testing.T) {
 		b.Start()
 		time.Sleep(time.Hour)
 		a.Halt()
-		wantLosses(b, "last_copy photos@nas-a")
+		wantLosses(b, "pinned photos@nas-a", "last_copy photos@nas-a")
 		a.Start()
 		time.Sleep(time.Minute)
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/warncode"
 	"btrmesh/mesh/text/say"
 	"btrmesh/state/task"
 	"btrmesh/test/support/meshtest"
@@ -96,7 +97,7 @@ func (p *fillingPlace) wantUnthinned(reason string) {
 }
 
 //test:full
-func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
+func TestWhenFull_StopOffersThinning(t *testing.T) {
 	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		p.fill(5, 0)
 		p.a.Write("docs", map[string]string{"video": meshtest.Blob(99, videoBytes)})
@@ -112,6 +113,8 @@ func TestWhenFull_StopsByDefaultAndOffersThinning(t *testing.T) {
 		p.b.WantFile(p.b.NewestPath("docs@nas-a"), "video", meshtest.Blob(99, videoBytes))
 		p.wantHistory("2 3 4 5")
 		time.Sleep(time.Minute)
+		_, err := p.a.DismissNotice(p.a.Ctx(), control.DismissNotice{Code: warncode.PlaceThinned})
+		p.a.Check(err)
 		p.a.WantQuiet()
 		p.b.WantQuiet()
 	})
