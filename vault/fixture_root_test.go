@@ -285,12 +285,15 @@ func (f *fixture) recoverShare(s stored) stored {
 	return s
 }
 
+// savedFlags matches the attributes in which a replica saves the flags of chattr. A digest does not show the flags themselves.
+var savedFlags = regexp.MustCompile(` "trusted\.btrmesh\.(has_)?flags"=[0-9a-f]+`)
+
 // digest describes a tree with one line for each path. For the placeholders in stubs it omits the times, which are not stored.
 func (f *fixture) digest(dir string, stubs []string) []string {
 	f.Helper()
 	files, err := btrfstest.Digest(dir)
 	f.check(err)
-	lines := strings.Split(files.String(), "\n")
+	lines := strings.Split(savedFlags.ReplaceAllString(files.String(), ""), "\n")
 	for _, stub := range stubs {
 		prefix := fmt.Sprintf("%q d", stub)
 		for i, line := range lines {

@@ -176,7 +176,8 @@ func (l lab) snapshots() {
 	l.wantSnapshots(4)
 	page.submit("Confirm")
 	l.wantSnapshots(2)
-	page.click("Unpin…", "Unpin")
+	page.clickIn(oldestSnapshot, "Unpin…") // the newest still has the source's pin
+	page.click("Unpin")
 	page.clickIn(oldestSnapshot, "Delete…")
 	page.submit("Delete restore point")
 	l.wantSnapshots(1)

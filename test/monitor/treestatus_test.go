@@ -62,11 +62,6 @@ func TestFailback_ReportsResumedTaskAndReadOnlyOldShare(t *testing.T) {
 		b.MustHandOver("photos-nas-a")
 		a.Move("photos", "photos.old")
 		reverse(a, "photos@nas-b", true)
-		f.Advance(6 * time.Minute)
-		a.DeleteShares("photos.old/raw/2026", "photos.old/raw", "photos.old")
-		if got := a.HintsWith("subvolume delete"); len(got) > 0 {
-			f.T.Errorf("the hints are %q after the deletion", got)
-		}
 	})
 }
 

@@ -1,6 +1,7 @@
 package vaults
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -70,8 +71,10 @@ func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 		a.Write("photos", map[string]string{"one": "newer"})
 		a.WantSynced()
 		a.Halt()
+		damaged := 0
 		for _, path := range files(a.T, v, "snapshots/*") {
 			if !slices.Contains(before, path) {
+				damaged++
 				must(a.T, os.WriteFile(path, []byte(strings.Repeat("rot", 100)), 0o600))
 			}
 		}
@@ -79,7 +82,7 @@ func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 		spare.Check(err)
 		a.Cluster.Advance(5 * time.Minute) // the first check deletes the files
 		meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRestoreIncomplete,
-			"usb was searched, but 2 snapshots in it cannot be read because of damage")
+			fmt.Sprintf("usb was searched, but %d snapshots in it cannot be read because of damage", damaged))
 		spare.WantFile("photos", "one", "good")
 	})
 }
