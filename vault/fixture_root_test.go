@@ -253,7 +253,8 @@ func (f *fixture) receive(s stored) (snapshot, receive.Received) {
 	name := f.uniqueName("restored")
 	spec := receive.Spec{
 		Source: source, SourceName: "vault", Share: name, ShareUUID: btrfs.UUID(f.randomBytes(16)), Task: "restore", Run: uint64(f.serial),
-		Snapshot: s.written, CTransID: 1, Taken: time.Now()}
+		Snapshot: s.written, CTransID: 1, Taken: time.Now(),
+	}
 	from, to := io.Pipe()
 	sent := make(chan error)
 	go func() {

@@ -63,7 +63,8 @@ func (p *pair) replicate() (source, replica *digest.Tree, sourceAt, replicaAt st
 	got, err := target.Receive(p.Context(), receive.Spec{
 		Source: "7QK4D2MAAAAAAAAAAAAAAAAAAAAAAAAA", SourceName: "nas-a", Share: "photos", ShareUUID: p.share.UUID,
 		Task: "task", Run: p.run,
-		Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: p.last.UUID}, &stream)
+		Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: p.last.UUID,
+	}, &stream)
 	must(p, err)
 	p.last = snap
 	found, _, err := target.Find(p.Context(), "7QK4D2MAAAAAAAAAAAAAAAAAAAAAAAAA", "photos")

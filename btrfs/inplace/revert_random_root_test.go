@@ -102,9 +102,11 @@ func sendTo(t *testing.T, dir, snapshot string) string {
 func replicate(t *testing.T, from, to *btrfs.Pool, s btrfs.Snapshot, parent btrfs.UUID, own ...btrfs.Snapshot) receive.Received {
 	t.Helper()
 	stream, _ := pooltest.Send(t, from, btrfs.SendRequest{Snapshot: s.UUID, Parent: parent})
-	spec := receive.Spec{Own: own,
+	spec := receive.Spec{
+		Own:    own,
 		Source: "SOURCEAAAAAAAAAAAAAAAAAAAA", SourceName: "attic", Share: "share", ShareUUID: s.ShareUUID, Task: "task", Run: 1,
-		Snapshot: s.Origin, CTransID: s.CTransID, Taken: s.Time}
+		Snapshot: s.Origin, CTransID: s.CTransID, Taken: s.Time,
+	}
 	if len(own) > 0 {
 		spec.Parent = own[0].UUID
 	}

@@ -38,9 +38,11 @@ func (f follower) receive(s, parent, cloneSource btrfs.Snapshot) (streamBytes in
 		return f.receive(s, btrfs.Snapshot{}, btrfs.Snapshot{})
 	}
 	pooltest.Must(f.T, err)
-	spec := receive.Spec{CloneSource: cloneSource.Origin,
-		Source: "SOURCEAAAAAAAAAAAAAAAAAAAA", SourceName: "attic", Share: f.name, ShareUUID: s.ShareUUID, Task: "task", Run: 1,
-		Snapshot: s.Origin, CTransID: s.CTransID, Taken: s.Time, Parent: parent.Origin}
+	spec := receive.Spec{
+		CloneSource: cloneSource.Origin,
+		Source:      "SOURCEAAAAAAAAAAAAAAAAAAAA", SourceName: "attic", Share: f.name, ShareUUID: s.ShareUUID, Task: "task", Run: 1,
+		Snapshot: s.Origin, CTransID: s.CTransID, Taken: s.Time, Parent: parent.Origin,
+	}
 	got, err := receive.NewTarget(f.to, slog.New(slog.DiscardHandler)).Receive(f.Context(), spec, bytes.NewReader(stream.Bytes()))
 	pooltest.Must(f.T, err)
 	want, err := btrfstest.Digest(fmt.Sprintf("%s/.btrmesh/snapshots/%s/%s", f.from.Path(), s.ShareUUID, s.Name))

@@ -88,7 +88,7 @@ func readBin(dir *os.File, name string) (_ Bin, isBin bool, _ error) {
 	rest, hasLabel := strings.CutPrefix(label, binLabel)
 	day, notADay := time.Parse(time.DateOnly, rest[:min(len(rest), len(time.DateOnly))])
 	if !hasLabel || notADay != nil {
-		return Bin{}, false, nil //nolint:nilerr // another program has made it
+		return Bin{}, false, nil // another program has made it
 	}
 	root, err := openDir(dir, name)
 	if isAbsent(err) { // it has just expired

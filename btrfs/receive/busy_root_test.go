@@ -49,7 +49,8 @@ func BenchmarkReceive_BusyPool(b *testing.B) {
 		began := time.Now()
 		_, err = target.Receive(b.Context(), receive.Spec{
 			Source: sourceID, SourceName: sourceName, Share: shareName, Run: uint64(minute),
-			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent.UUID}, &stream)
+			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent.UUID,
+		}, &stream)
 		must(b, err)
 		took, parent = append(took, time.Since(began)), snap
 	}

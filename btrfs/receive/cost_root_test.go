@@ -46,7 +46,8 @@ func benchmarkPace(b *testing.B, source *btrfs.Pool, snap btrfs.Snapshot, betwee
 		b.StartTimer()
 		_, err := target.Receive(b.Context(), receive.Spec{
 			Source: sourceID, SourceName: sourceName, Share: shareName, Run: 1,
-			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time}, bytes.NewReader(stream.Bytes()))
+			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time,
+		}, bytes.NewReader(stream.Bytes()))
 		must(b, err)
 	}
 }

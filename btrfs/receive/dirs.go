@@ -164,8 +164,8 @@ func split(path string) (parent, name string) {
 	if path == "" {
 		return "", "."
 	}
-	if i := strings.LastIndexByte(path, '/'); i >= 0 {
-		return path[:i], path[i+1:]
+	if parent, name, ok := strings.CutLast(path, "/"); ok {
+		return parent, name
 	}
 	return "", path
 }

@@ -92,7 +92,8 @@ func wantIncomingEmpty(t *testing.T, pool *btrfs.Pool) {
 func claimedSpec() receive.Spec {
 	return receive.Spec{
 		Source: sourceID, SourceName: sourceName, Share: shareName, Run: 1,
-		Snapshot: claimed, CTransID: claimedCTransID, Taken: time.Unix(1e9, 0)}
+		Snapshot: claimed, CTransID: claimedCTransID, Taken: time.Unix(1e9, 0),
+	}
 }
 
 func newVictim(t *testing.T, pool *btrfs.Pool, target *receive.Target) victim {

@@ -151,7 +151,8 @@ func (s *site) failBack(t *testing.T, base btrfs.Snapshot, files ...string) {
 	back := receive.NewTarget(s.source, discard())
 	spec := receive.Spec{
 		Source: "8BBBBBBBBBBB", SourceName: "nas-b", Share: "promoted", Run: 1,
-		Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: base.UUID}
+		Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: base.UUID,
+	}
 	if _, err := back.Receive(t.Context(), spec, bytes.NewReader(stream.Bytes())); !errors.Is(err, receive.ErrNoParent) {
 		t.Errorf("without Spec.Own: %v, want ErrNoParent", err)
 	}

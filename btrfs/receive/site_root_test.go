@@ -100,7 +100,8 @@ func (s *site) spec(snap, parent btrfs.Snapshot) receive.Spec {
 	return receive.Spec{
 		Source: s.id, SourceName: sourceName, Share: shareName, ShareUUID: s.share.UUID,
 		Task: "task", Run: s.run,
-		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent.Origin}
+		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent.Origin,
+	}
 }
 
 func (s *site) receive(t *testing.T, f format, snap, parent btrfs.Snapshot) receive.Received {

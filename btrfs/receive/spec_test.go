@@ -11,7 +11,8 @@ import (
 func goodSpec() Spec {
 	return Spec{
 		Source: "7QK4D2MAAAA", SourceName: "nas-a", Share: "home/ann", Task: "t", Run: 1,
-		Snapshot: btrfs.UUID{1}, CTransID: 5, Taken: time.Unix(1e9, 0)}
+		Snapshot: btrfs.UUID{1}, CTransID: 5, Taken: time.Unix(1e9, 0),
+	}
 }
 
 func TestSpec_Valid(t *testing.T) {

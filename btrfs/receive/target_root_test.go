@@ -43,10 +43,12 @@ func TestReceive_WritesSidecar(t *testing.T) {
 	}
 	var total int64
 	for i, got := range replica.Snapshots {
-		want := receive.Sidecar{Schema: 1, Received: got.Received, StreamBytes: got.StreamBytes,
+		want := receive.Sidecar{
+			Schema: 1, Received: got.Received, StreamBytes: got.StreamBytes,
 			Source: sourceID, SourceName: sourceName, Share: shareName, ShareUUID: s.share.UUID, Task: "task",
 			Run:      uint64(i + 1),
-			Snapshot: snaps[i].UUID, CTransID: snaps[i].CTransID, Taken: snaps[i].Time}
+			Snapshot: snaps[i].UUID, CTransID: snaps[i].CTransID, Taken: snaps[i].Time,
+		}
 		if i > 0 {
 			want.Parent = snaps[i-1].UUID
 		}

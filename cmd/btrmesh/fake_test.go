@@ -225,7 +225,8 @@ func (f *fake) adopt(_ context.Context, r control.AdoptPool) (control.PoolAdopti
 		return control.PoolAdoption{}, err
 	}
 	done := control.PoolAdoption{
-		Appliance: "nas-a", Self: true, Name: r.Pool, Path: "/mnt2/" + r.Pool, UUID: "0b6d9c4e-8a53-4f0e-9d57-3a1c2e7f5b18"}
+		Appliance: "nas-a", Self: true, Name: r.Pool, Path: "/mnt2/" + r.Pool, UUID: "0b6d9c4e-8a53-4f0e-9d57-3a1c2e7f5b18",
+	}
 	if done.Unchanged = r.Pool == "usb"; r.DryRun && !done.Unchanged {
 		done.Plan = &control.Plan{Would: "use the disk at /mnt2/tank as pool tank", Facts: []control.Fact{
 			{Name: "disk", Text: "0b6d9c4e-8a53-4f0e-9d57-3a1c2e7f5b18, in which btrmesh has kept nothing"},

@@ -30,14 +30,18 @@ func samplePools() []control.Pool {
 func meshStatus(ctx context.Context, st control.Status) control.Status {
 	st.Pools = samplePools()
 	st.MeshTasks = []control.MeshTask{
-		{Appliance: "nas-b",
-			Name: "docs-nas-a", Share: "docs", Pool: "tank", Target: "nas-a", TargetPool: "tank",
+		{
+			Appliance: "nas-b",
+			Name:      "docs-nas-a", Share: "docs", Pool: "tank", Target: "nas-a", TargetPool: "tank",
 			EverySeconds: 300, Enabled: true, LagSeconds: new(251.0),
-			State: control.StateOK},
-		{Appliance: "nas-c", AsOf: before(192 * time.Second),
+			State: control.StateOK,
+		},
+		{
+			Appliance: "nas-c", AsOf: before(192 * time.Second),
 			Name: "mail-nas-b", Share: "mail", Pool: "vault", Target: "nas-b", TargetPool: "tank",
 			EverySeconds: 3600, Enabled: true, LagSeconds: new(4000.0),
-			State: control.StateLate, Reason: "nas-b is full"},
+			State: control.StateLate, Reason: "nas-b is full",
+		},
 	}
 	problem.NoteSilence(ctx, problem.Silence{Appliance: "nas-d", Reason: "offline"})
 	problem.NoteSilence(ctx, problem.Silence{

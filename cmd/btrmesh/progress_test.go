@@ -32,7 +32,8 @@ func TestProgress_FormatsKnownFields(t *testing.T) {
 	s := &session{err: screen{width: 100}}
 	full := control.Run{
 		Task: "photos-nas-b", Share: "photos", AppliedBytes: 46179488366,
-		EstimateBytes: 68719476736, Peer: "nas-b", BytesPerSecond: new(float64(103 << 20))}
+		EstimateBytes: 68719476736, Peer: "nas-b", BytesPerSecond: new(float64(103 << 20)),
+	}
 	for name, c := range map[string]struct {
 		p    control.Run
 		want string

@@ -92,8 +92,10 @@ func (s *session) joinAsSuccessor(code string) (string, error) {
 
 // vaultToRecover returns the dry run of taking over a vault, with its secrets.
 func (s *session) vaultToRecover(location string) (req control.AddVault, err error) {
-	req = control.AddVault{Location: location, MustExist: true, TakeOver: true, At: s.text(flagAt), AsOf: s.text(flagAsOf),
-		DryRun: true}
+	req = control.AddVault{
+		Location: location, MustExist: true, TakeOver: true, At: s.text(flagAt), AsOf: s.text(flagAsOf),
+		DryRun: true,
+	}
 	req.SkipDamaged = req.AsOf != "" && s.has(flagSkipDamaged)
 	if err := s.readServerFiles(&req); err != nil {
 		return control.AddVault{}, err

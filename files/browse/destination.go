@@ -18,6 +18,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
 )
 
 // destination is an open destination with its absolute, escaped path.
@@ -50,7 +51,7 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req fileapi.Re
 	case slices.Contains(b.Pools, name) && (req.Overwrite || !h.isOriginalPlace(dest)): // a merge could reach its private directory
 		err = fail.BadDestination(dest.name, "it is the top directory of a pool")
 		if h.isOriginalPlace(dest) {
-			err = problem.AsError(err).Hint(hint.Rollback.For(h.share.Name).Intro("to return all its files to an earlier state"))
+			err = problem.AsError(err).Hint(step.RollBackByDefault(h.share.Name).Intro("to return all its files to an earlier state"))
 		}
 	default:
 		return dest, nil

@@ -35,6 +35,9 @@ func RollBackAlarm(shares ...string) hint.Hint {
 	return hint.Rollback.For(shares...).Switch("--before-alarm")
 }
 
+// RollBackByDefault returns a share to the snapshot that rollback chooses by itself.
+func RollBackByDefault(share string) hint.Hint { return hint.Rollback.For(share) }
+
 // UndoRollback returns shares to their state before the last rollback.
 func UndoRollback(shares ...string) hint.Hint { return hint.Rollback.For(shares...).Switch("--undo") }
 

@@ -96,8 +96,10 @@ func TestCapacityCard_ShowsThoseThatFillSoonest(t *testing.T) {
 func TestHappenings_DescribeBatchesOfRuns(t *testing.T) {
 	run := func(minutesAgo int, side, share, peer string, result control.Result, bytes int64) control.Run {
 		ended := placesLocale.Now.Add(-time.Duration(minutesAgo) * time.Minute)
-		r := control.Run{Side: side, Peer: peer, Result: result,
-			Record: control.Record{Task: share + "-" + peer, Share: share, Pool: "usb1", Ended: ended, StreamBytes: bytes}}
+		r := control.Run{
+			Side: side, Peer: peer, Result: result,
+			Task: share + "-" + peer, Share: share, Pool: "usb1", Ended: ended, StreamBytes: bytes,
+		}
 		if result == control.ResultFailed {
 			r.Reason = "no space"
 		}

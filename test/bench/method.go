@@ -166,6 +166,7 @@ func (s *source) receive(ctx context.Context, target *volume, stream io.Reader, 
 	_, err := receive.NewTarget(target.pool, slog.New(slog.DiscardHandler)).Receive(ctx,
 		receive.Spec{
 			Source: "BENCHBENCHBENCH", SourceName: "bench", Share: shareName, Task: "bench", Run: snap.ID,
-			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: time.Now(), Parent: r.Parent}, stream)
+			Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: time.Now(), Parent: r.Parent,
+		}, stream)
 	return errors.Join(err, target.pool.SyncFS())
 }

@@ -211,6 +211,7 @@ func (a *appliance) setPassword(t *testing.T) {
 func (a *appliance) share(t *testing.T, name string) {
 	t.Helper()
 	at := filepath.Join(a.pool, name)
+	command(t, "mkdir", "-p", filepath.Dir(at))
 	command(t, "btrfs", "subvolume", "create", at)
 	if err := os.WriteFile(filepath.Join(at, "one.jpg"), make([]byte, 1<<20), 0o644); err != nil {
 		t.Fatal(err)

@@ -32,7 +32,8 @@ func TestForms(t *testing.T) {
 	// checkLayout finds links that lack the base path.
 	l.a = start(t, "nas-a", `web.base_path = "/backup"`, fmt.Sprintf("alerts.webhook = %q", webhook.URL))
 	l.b = start(t, "nas-b", `web.base_path = "/apps/btrmesh"`)
-	l.a.write(t, "plain-folder/file", "causes a notice")
+	l.a.share(t, ".snapshots/stray")
+	l.a.write(t, ".snapshots/stray/file", "a writable snapshot causes a notice")
 	const rejectedForm = "status of 4"
 	l.left = openBrowser(t, l.a, rejectedForm)
 	l.right = l.left.newTab(l.b, rejectedForm)
@@ -138,7 +139,7 @@ func (l lab) alertChannels() {
 
 func (l lab) notices() {
 	page := l.left
-	l.a.wantStored(l.t, "notice list", "plain-folder")
+	l.a.wantStored(l.t, "notice list", ".snapshots/stray")
 	page.open("/")
 	page.submit("Dismiss")
 	l.a.wantStored(l.t, "notice list", `"dismissed":true`)

@@ -127,8 +127,10 @@ func TestRollback_AfterAFailbackNamesAGoodStateThatOnlyTheStandInHas(t *testing.
 
 		hint := regexp.MustCompile(`on nas-b: sudo btrmesh restore (\S+) --at (\S+) --as ([\w.-]+)`)
 		for _, isDry := range []bool{true, false} {
-			request := control.Rollback{BeforeAlarm: true,
-				DryRun: isDry}
+			request := control.Rollback{
+				BeforeAlarm: true,
+				DryRun:      isDry,
+			}
 			warnings := fmt.Sprint(a.Succeeds(a.TryRollback(request)).Warnings)
 			words := hint.FindStringSubmatch(warnings)
 			if words == nil {

@@ -59,7 +59,9 @@ func TestAdoptCopies_NamesAPinThatOnlyTheOldDiskHas(t *testing.T) {
 	t.Parallel()
 	r := lab.NewReader(t)
 	r.A.Must("protect", "--keep-target", "1", "--yes")
-	r.A.Must("snapshot", "create", "photos", "--pin", "--with-copies=false")
+	r.A.Must("snapshot", "create", "photos")
+	r.A.Must("sync")
+	r.A.Must("snapshot", "pin", "photos", "latest", "--with-copies=false")
 	pinned := r.B.SnapshotNames("photos@nas-a")[0]
 	r.Write(r.A, "second")
 	r.A.Must("sync")

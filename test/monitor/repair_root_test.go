@@ -17,11 +17,11 @@ import (
 func pasteLast(a *lab.Appliance, text string) []string {
 	a.T.Helper()
 	const prefix = "sudo btrmesh "
-	at := strings.LastIndex(text, prefix)
-	if at < 0 {
+	_, command, ok := strings.CutLast(text, prefix)
+	if !ok {
 		a.T.Fatalf("no command in %q", text)
 	}
-	args := strings.Fields(text[at+len(prefix):])
+	args := strings.Fields(command)
 	a.Must(args...)
 	return args
 }

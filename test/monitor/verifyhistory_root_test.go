@@ -18,6 +18,7 @@ import (
 
 // withDamagedDeletedFile returns a replica whose older snapshot alone has a file, and damages that file.
 func withDamagedDeletedFile(t *testing.T) (a, b *lab.Appliance) {
+	t.Helper()
 	a, b, share := lab.TwoPaired(t)
 	const text = "only in the old snapshot "
 	err := errors.Join(os.WriteFile(filepath.Join(share, "deleted"), bytes.Repeat([]byte(text), 1000), 0o600),

@@ -134,14 +134,15 @@ func TestPolicyForAllShares_AccountsForEverySubvolume(t *testing.T) {
 			a.Must(c.command...)
 		}
 		a.InPool(shellHelpers + c.script + "\nsync -f .")
-		if c.want == copied {
+		switch c.want {
+		case copied:
 			a.Must("sync")
 			b.Must("restore", c.name+"@nas-a", "--as", "check")
 			b.WantInPool("check/file", "own")
 			b.InPool("btrfs subvolume delete check")
-		} else if c.want == skipped {
+		case skipped:
 			wantTaskFor(a, "scratch/"+c.name, false)
-		} else {
+		default:
 			wantNamed(t, a, report, c.name, c.want == named)
 		}
 		a.InPool(shellHelpers + c.undo)

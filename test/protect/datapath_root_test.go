@@ -19,6 +19,7 @@ type placeLab struct {
 
 // inPoolAndVault runs a test for each kind of place. The source and the place keep as few snapshots as they can.
 func inPoolAndVault(t *testing.T, test func(*testing.T, placeLab)) {
+	t.Helper()
 	t.Run("pool", func(t *testing.T) {
 		a, b, share := lab.TwoPaired(t)
 		test(t, placeLab{a: a, b: b, share: share, from: []string{"--from", b.Pool.Path()}})

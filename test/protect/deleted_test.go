@@ -55,12 +55,14 @@ func (p *fillingPlace) wantExpired(path string) {
 //test:full
 func TestDeletedFiles_LastThirtyDaysOrTheChosenHistory(t *testing.T) {
 	for keep, days := range map[string]int{task.DefaultKeepTarget: 30, "last=3,daily=7": 7} {
-		withFillingPlace(t, task.Patch{KeepTarget: &keep}, func(p *fillingPlace) {
-			p.liveBriefly("photos/raw", "brief", "ten minutes")
-			p.passDays(days)
-			p.wantRestorable("photos/raw/brief", "ten minutes")
-			p.passDays(5)
-			p.wantExpired("photos/raw/brief")
+		t.Run(keep, func(t *testing.T) {
+			withFillingPlace(t, task.Patch{KeepTarget: &keep}, func(p *fillingPlace) {
+				p.liveBriefly("photos/raw", "brief", "ten minutes")
+				p.passDays(days)
+				p.wantRestorable("photos/raw/brief", "ten minutes")
+				p.passDays(5)
+				p.wantExpired("photos/raw/brief")
+			})
 		})
 	}
 }

@@ -10,8 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"btrmesh/test/support/lab"
 )
 
@@ -29,7 +27,7 @@ func wantSameFlags(t *testing.T, want, got string) {
 		diff -u <(list "$0" 2>&1) <(list "$1" 2>&1); diff -r "$0" "$1"`, want, got)
 	err := filepath.WalkDir(got, func(name string, _ fs.DirEntry, err error) error {
 		names := make([]byte, 4096)
-		if n, _ := unix.Llistxattr(name, names); bytes.Contains(names[:max(n, 0)], []byte("btrmesh")) {
+		if n, _ := syscall.Listxattr(name, names); bytes.Contains(names[:max(n, 0)], []byte("btrmesh")) {
 			t.Errorf("%s has the attributes %q", name, names[:n])
 		}
 		return err
@@ -51,6 +49,7 @@ func (l placeLab) startWithFlags() {
 //test:full
 func TestRestore_SetsInodeFlags(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
+		t.Helper()
 		a, pool := l.a, l.a.Pool.Path()
 		l.startWithFlags()
 		a.Must("verify", "photos")
@@ -87,6 +86,7 @@ func TestRestore_SetsInodeFlags(t *testing.T) {
 //test:full
 func TestRun_CopiesShareWithLockedTop(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
+		t.Helper()
 		l.a.InPool("echo 0 >photos/file; chattr +i photos")
 		l.start("last=1")
 		for range 3 {
@@ -103,6 +103,7 @@ func TestRun_CopiesShareWithLockedTop(t *testing.T) {
 //test:full
 func TestRun_ManyNoCOWFilesCostOnlyTheirChanges(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
+		t.Helper()
 		l.a.InPool("mkdir photos/db; chattr +C photos/db; cd photos/db; seq 100000 | xargs touch")
 		l.start("last=9")
 		l.a.InPool("echo new >photos/db/500")

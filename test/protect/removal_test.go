@@ -212,7 +212,8 @@ func TestRemovePlace_SettingsReturnWithIt(t *testing.T) {
 
 		want.EverySeconds = 600
 		preview, err := a.Protect(a.Ctx(), control.Protect{
-			To: []string{disk}, Set: every(600).Set, DryRun: true})
+			To: []string{disk}, Set: every(600).Set, DryRun: true,
+		})
 		a.Check(err)
 		done := a.MustProtect(every(600, disk))
 		if got := a.Shown("docs-usb1").TaskSettings; got != want || preview.Policy.TaskSettings != want || len(done.Policy.Exceptions) > 0 {

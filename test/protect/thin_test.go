@@ -191,8 +191,10 @@ func TestThin_SparesTheSharesOfOtherPolicies(t *testing.T) {
 		p.a.MustEditPolicy(control.SetPolicy{Exclude: []string{"music*"}, Set: thinTo("last=1")})
 		p.fill(5, 48*time.Hour)
 		p.a.NewShare("music", map[string]string{"song": meshtest.Blob(99, videoBytes)})
-		add := control.AddTask{Share: "music", To: "nas-b", Pool: "tank",
-			TaskSettings: task.Settings{EverySeconds: 3600, WhenFull: task.Thin, KeepAtLeast: "last=1"}}
+		add := control.AddTask{
+			Share: "music", To: "nas-b", Pool: "tank",
+			EverySeconds: 3600, WhenFull: task.Thin, KeepAtLeast: "last=1",
+		}
 		p.a.AddWith(add)
 		p.wantUnthinned("the run would still not fit")
 	})

@@ -18,6 +18,7 @@ var exitIncomplete = problem.Errorf(problem.CodeRestoreIncomplete, "").Exit
 
 // rot damages a block of a file in the share. A second call repairs it.
 func (l placeLab) rot(t *testing.T, name string) {
+	t.Helper()
 	btrfstest.CorruptAt(t, l.a.Pool, l.share+"/"+name, 64<<10)
 	lab.Evict(t, l.share)
 }
@@ -32,6 +33,7 @@ func (l placeLab) wantGapWarning(t *testing.T, want bool) {
 //test:full
 func TestRun_PassesOverUnreadableFile(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
+		t.Helper()
 		a, pool := l.a, l.a.Pool.Path()
 		a.InPool("mkdir photos/dir; head -c 200K /dev/urandom | tee good >photos/dir/song; head -c 8M /dev/urandom >photos/large")
 		l.start("last=1")
@@ -76,6 +78,7 @@ func TestRun_PassesOverUnreadableFile(t *testing.T) {
 //test:full
 func TestRun_GapEndsAfterRepairOrDeletion(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
+		t.Helper()
 		a, pool := l.a, l.a.Pool.Path()
 		a.InPool(`cd photos; mkdir dir; for f in 1 2 3 4 5 fine; do head -c 200K /dev/urandom >dir/$f; done
 			ln dir/1 linked; chattr +i dir/2 dir`)
@@ -105,6 +108,7 @@ func TestRun_GapEndsAfterRepairOrDeletion(t *testing.T) {
 //test:full
 func TestTakeOver_NamesUnreadableFile(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
+		t.Helper()
 		l.a.InPool("head -c 200K /dev/urandom >photos/song; echo fine >photos/other")
 		l.rot(t, "song")
 		l.start("last=1")

@@ -309,9 +309,11 @@ func TestWindow_AppliesOutsideLimit(t *testing.T) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		meshtest.PairNodes(a, b)
 		a.NewShare("photos", map[string]string{"one": meshtest.Blob(1, 1<<20), "two": meshtest.Blob(2, 1<<20)})
-		task := a.AddWith(control.AddTask{Share: "photos", To: b.Name, Pool: "tank",
+		task := a.AddWith(control.AddTask{
+			Share: "photos", To: b.Name, Pool: "tank",
 			EverySeconds:        3600,
-			LimitBytesPerSecond: 20 << 10, Window: "23:00-00:01", OutsideBytesPerSecond: 10 << 10})
+			LimitBytesPerSecond: 20 << 10, Window: "23:00-00:01", OutsideBytesPerSecond: 10 << 10,
+		})
 		limit := func(want int64) {
 			t.Helper()
 			p := a.Shown(task).Progress

@@ -73,8 +73,10 @@ func TestFollowRun_EndsIfTheTaskIsDisabledBeforeItStarts(t *testing.T) {
 // The scheduler registers a run just before it reads the run's number.
 func TestRunTask_WhileRunHasNoNumber(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(f *meshtest.Cluster, a, _ *meshtest.Member, task string) {
-		record := state.Run{Side: state.Send, State: state.Planned,
-			Task: task}
+		record := state.Run{
+			Side: state.Send, State: state.Planned,
+			Task: task,
+		}
 		starting := runs.New(a.Store, a.Engine.Log, record, func(error) {})
 		if !a.Engine.Runs.Add(starting) {
 			f.T.Fatal("the first run has not ended")

@@ -150,7 +150,8 @@ func TestRestoreByHand_RaisesTheAlarmUnlessItUsedTheNewestCopy(t *testing.T) {
 				a.ReplaceDisk()
 				got, err := a.Fake.Receive(a.Ctx(), receive.Spec{
 					Source: a.Cluster.NewIdentity().ID().String(), SourceName: "usb", Share: "docs", ShareUUID: snap.ShareUUID,
-					Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time}, &stream)
+					Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time,
+				}, &stream)
 				a.Check(err)
 				a.Check(a.Fake.Restore(a.Ctx(), got, "docs"))
 				a.Trigger(task, true)

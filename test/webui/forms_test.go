@@ -108,9 +108,11 @@ func TestWeb_RestoreSelectedNamesItsRestorePoint(t *testing.T) {
 
 func TestWeb_ArchivesAllTasksOfAShare(t *testing.T) {
 	meshtest.WithPair(t, 300, func(f *meshtest.Cluster, a, _ *meshtest.Member, first string) {
-		add := control.AddTask{Share: "photos", Name: "second",
+		add := control.AddTask{
+			Share: "photos", Name: "second",
 			LocalOnly:    true,
-			EverySeconds: 3600}
+			EverySeconds: 3600,
+		}
 		_, err := a.AddTask(a.Ctx(), add)
 		a.Check(err)
 		time.Sleep(time.Minute)

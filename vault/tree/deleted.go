@@ -12,7 +12,7 @@ import (
 // there are none. A file that has only moved, or whose name has passed to another file, is not deleted. Moves are recognised
 // only if isSameSubvolume says that the inode numbers of the two trees are comparable.
 func SaveDeleted(ctx context.Context, saver Saver, last, next *Tree, isSameSubvolume bool) (*Node, error) {
-	d := deletions{comparison: comparison{before: last, after: next, skipsEqual: true}, saver: saver}
+	d := deletions{before: last, after: next, skipsEqual: true, saver: saver}
 	if isSameSubvolume {
 		d.changed = map[life]bool{}
 		if err := d.findChanged(ctx, rootPlace, &last.root, &next.root); err != nil {

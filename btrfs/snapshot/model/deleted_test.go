@@ -43,7 +43,8 @@ func TestCountdown_CountsOnlyWhileAllSharesAreCurrent(t *testing.T) {
 		var countdown Countdown
 		var lasted time.Duration
 		for ; countdown.Horizon(DeletedFilesLast).Before(start) && lasted < 100*day; lasted += time.Hour {
-			now, asOf := start.Add(lasted), start
+			now := start.Add(lasted)
+			var asOf time.Time
 			if c.clock != nil {
 				now = start.Add(c.clock(lasted))
 				asOf = now

@@ -19,8 +19,10 @@ func TestNeededBy(t *testing.T) {
 	}
 	defer store.Close() //nolint:errcheck // in memory
 	svc := New(Deps{Store: store, Runs: runs.NewSet()})
-	r := inventory.Replica{ID: inventory.ReplicaID{Source: certs.ID{1}, Holder: certs.ID{2}, Key: "photos"},
-		Snapshots: make([]receive.Received, 1)}
+	r := inventory.Replica{
+		ID:        inventory.ReplicaID{Source: certs.ID{1}, Holder: certs.ID{2}, Key: "photos"},
+		Snapshots: make([]receive.Received, 1),
+	}
 	asked := time.Unix(100, 0)
 	source := func(at time.Time, phase task.Phase, target certs.ID) inventory.Member {
 		writer := inventory.Task{Phase: phase, Share: inventory.ShareID{Appliance: r.ID.Source}, Target: target, Key: "photos"}

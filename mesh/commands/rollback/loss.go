@@ -101,7 +101,8 @@ func (in rollbackPool) changeSinceReversal(
 	last, later := lastBeforeLoss(losses, largest)
 	b := restore.Bound{
 		Kind: model.MassChange, Snapshot: last.snapshot.Name, Lost: last.lost, Files: last.files,
-		Until: now.Add(model.GuardPinDuration), Later: later}
+		Until: now.Add(model.GuardPinDuration), Later: later,
+	}
 	if last.snapshot.Local == first.Local {
 		return []restore.Bound{b}, nil, nil
 	}

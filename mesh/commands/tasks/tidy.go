@@ -19,6 +19,7 @@ import (
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -47,7 +48,7 @@ func (svc *Service) Archive(ctx context.Context, name string, dry bool) (Change,
 // cameWith reports whether the task part sends a nested subvolume of the share of t, to the same place and under no policy.
 func cameWith(part, t state.Task) bool {
 	hasSamePlace := part.Target == t.Target && part.TargetPool == t.TargetPool
-	return hasSamePlace && part.Policy == "" && part.Pool == t.Pool && strings.HasPrefix(part.Share, t.Share+"/")
+	return hasSamePlace && part.Policy == "" && part.Pool == t.Pool && slices.Contains(sharetree.NamesAround(part.Share), t.Share)
 }
 
 // checkNotReplaced returns an error if another task has taken the place of the archived task t.

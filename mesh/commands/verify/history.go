@@ -93,7 +93,10 @@ func (svc *Service) readHistory(
 	req := btrfs.ScrubRequest{Hold: svc.Catalog.InUse.Acquire, Progress: func(bytes int64) {
 		read.Add(bytes)
 		if len(svc.Runs.All()) > 0 {
-			time.Sleep(time.Duration(bytes) * time.Second / throttledRate)
+			select {
+			case <-time.After(time.Duration(bytes) * time.Second / throttledRate):
+			case <-ctx.Done():
+			}
 		}
 	}}
 	for i, e := range slices.Backward(r.Entries) {

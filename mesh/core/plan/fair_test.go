@@ -23,11 +23,13 @@ func simulatedTasks(rt *rapid.T) []*simulated {
 	var list []*simulated
 	for i := range n {
 		first := rapid.SampledFrom([]time.Duration{time.Second, time.Minute, time.Hour}).Draw(rt, "first")
-		list = append(list, &simulated{first: first, later: 2 * time.Second,
+		list = append(list, &simulated{
+			first: first, later: 2 * time.Second,
 			Name: string(rune('a' + i)), PoolName: rapid.SampledFrom([]string{"tank", "vault"}).Draw(rt, "pool"),
 			Peer:  certs.ID{rapid.ByteRange(1, 3).Draw(rt, "peer")},
 			Every: rapid.SampledFrom([]time.Duration{5 * time.Minute, time.Hour, 24 * time.Hour}).Draw(rt, "every"), Enabled: true,
-			Created: noon})
+			Created: noon,
+		})
 	}
 	return list
 }

@@ -23,8 +23,10 @@ func TestToldOf_NamesNoFile(t *testing.T) {
 		&wire.Refusal{Code: wire.IO, Text: `write "letters/my divorce.p`},
 	} {
 		failure := Explainer{Here: "nas-a", There: "nas-b", Task: state.Task{Name: "docs-nas-b", Share: "docs"}}.Explain(err)
-		rec := state.Run{Code: failure.Code, Args: failure.Args,
-			Task: "docs-nas-b"}
+		rec := state.Run{
+			Code: failure.Code, Args: failure.Args,
+			Task: "docs-nas-b",
+		}
 		told, jsonErr := json.Marshal(ToldOf(rec))
 		_, toTarget := AbortOf(context.Background(), err)
 		if jsonErr != nil || strings.Contains(string(told)+toTarget, "divorce") || strings.Contains(string(told), "error code") {

@@ -120,9 +120,11 @@ func TestSequence_OfASnapshotOfAnEarlierRelease(t *testing.T) {
 		t.Errorf("on the source it is %d, want %d", got, snap.CTransID)
 	}
 	for key, want := range map[string]uint64{"photos": 7, "photos@nas-a": 0} {
-		got := receive.Received{UUID: btrfs.UUID{byte(len(key))},
+		got := receive.Received{
+			UUID:     btrfs.UUID{byte(len(key))},
 			Share:    key,
-			CTransID: 7}
+			CTransID: 7,
+		}
 		if facts, err := f.receivedFacts(receive.Replica{}, got); err != nil || facts.provenance.Sequence != want {
 			t.Errorf("in the replica %s it is %d, %v, want %d", key, facts.provenance.Sequence, err, want)
 		}

@@ -154,9 +154,11 @@ func (r reading) sourceEntries(snapshots []btrfs.Snapshot) []Entry {
 
 func (r reading) sourceEntry(snap btrfs.Snapshot) Entry {
 	stored := r.stored.of(snap.UUID)
-	e := Entry{Source: snap, Review: stored.Review, recordErr: stored.err,
+	e := Entry{
+		Source: snap, Review: stored.Review, recordErr: stored.err,
 		Origin: snap.Origin, Local: snap.UUID, Share: snap.ShareUUID, Lineage: snap.ShareUUID,
-		Name: snap.Name, Taken: snap.Time, Pins: r.pins[snap.UUID]}
+		Name: snap.Name, Taken: snap.Time, Pins: r.pins[snap.UUID],
+	}
 	if stored.Provenance != nil {
 		e.Provenance = *stored.Provenance
 	} else if !e.isCopy() {

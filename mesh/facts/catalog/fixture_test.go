@@ -136,7 +136,8 @@ func (f *fixture) send(version string, parts ...model.Part) receive.Received {
 	f.check(sending.Close())
 	got, err := f.fake.Receive(f.t.Context(), receive.Spec{
 		Source: sourceID.String(), SourceName: "nas-a", Share: f.task.Share, ShareUUID: snap.ShareUUID, Lineage: f.task.Lineage,
-		Snapshot: snap.UUID, CTransID: snap.CTransID, Parent: f.parent.UUID, Taken: snap.Time, Provenance: encoded}, &stream)
+		Snapshot: snap.UUID, CTransID: snap.CTransID, Parent: f.parent.UUID, Taken: snap.Time, Provenance: encoded,
+	}, &stream)
 	f.check(err)
 	f.parent = snap
 	f.task.Base = snap.Origin

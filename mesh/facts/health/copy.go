@@ -121,10 +121,12 @@ func (p Protection) sharesDiskWith(inv *inventory.Inventory, c inventory.Copy) b
 
 // awaitedCopy returns the copy of a task whose place reports none.
 func awaitedCopy(inv *inventory.Inventory, t inventory.Task) Copy {
-	c := Copy{Writer: t, Origin: t.Share.Appliance, Away: inv.IsAway(t),
+	c := Copy{
+		Writer: t, Origin: t.Share.Appliance, Away: inv.IsAway(t),
 		ID:       inventory.ReplicaID{Source: t.Share.Appliance, Holder: t.Target, Key: t.Key},
 		PoolName: t.TargetPool,
-		Health:   judgeAwaited(inv, t)}
+		Health:   judgeAwaited(inv, t),
+	}
 	return c
 }
 

@@ -25,9 +25,11 @@ func newService(t *testing.T) *Service {
 }
 
 func run(side state.Side, end state.RunState, kind state.Kind, size int64, ended time.Time) state.Run {
-	r := state.Run{Side: side, State: end, Kind: kind,
+	r := state.Run{
+		Side: side, State: end, Kind: kind,
 		StreamBytes: size,
-		Ended:       ended}
+		Ended:       ended,
+	}
 	return r
 }
 

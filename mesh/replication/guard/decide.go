@@ -95,8 +95,10 @@ func attackPins(baselines []baseline, start baseline, tripped []baseline, now ti
 }
 
 func guardPin(b baseline, isAlarm bool, now time.Time) newPin {
-	return newPin{Snapshot: b.snapshot,
-		Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files, Alarm: isAlarm}
+	return newPin{
+		Snapshot: b.snapshot,
+		Kind:     model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files, Alarm: isAlarm,
+	}
 }
 
 // isUnusual reports whether the number of lost files alone calls for an alarm.

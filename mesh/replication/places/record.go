@@ -42,10 +42,10 @@ func recordOf(s Snapshot) (Record, error) {
 
 // snapshot validates a record of another appliance.
 func (r Record) snapshot() Snapshot {
-	s := Snapshot{SetPath: r.SetPath,
-		Snapshot: model.Snapshot{
-			Origin: r.Origin, Share: r.Share, Lineage: r.Lineage, Name: r.Name, Taken: r.Taken, Problem: r.Problem, Damage: r.Damage,
-		}}
+	s := Snapshot{
+		SetPath: r.SetPath,
+		Origin:  r.Origin, Share: r.Share, Lineage: r.Lineage, Name: r.Name, Taken: r.Taken, Problem: r.Problem, Damage: r.Damage,
+	}
 	provenance, err := model.ParseProvenance(string(r.Provenance))
 	switch {
 	case err != nil:

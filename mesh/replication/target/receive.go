@@ -19,7 +19,6 @@ import (
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
-	"btrmesh/state/task"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
@@ -54,8 +53,10 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	defer cancel(nil)
 	r := &receiving{svc: svc, in: in, offer: in.Offer(), leave: func() {}}
 	r.offer.Keep = cmp.Or(r.offer.FullKeep, r.offer.Keep)
-	rec := state.Run{Side: state.Receive, Peer: in.Peer(), State: state.Planned,
-		Record: task.Record{Task: r.offer.Task, Number: r.offer.Run, Share: r.offer.Share, Pool: r.offer.Pool, Started: svc.Now()}}
+	rec := state.Run{
+		Side: state.Receive, Peer: in.Peer(), State: state.Planned,
+		Task: r.offer.Task, Number: r.offer.Run, Share: r.offer.Share, Pool: r.offer.Pool, Started: svc.Now(),
+	}
 	r.run = runs.New(svc.Store, svc.Log, rec, cancel).WithClock(svc.Now)
 	no := r.admit(ctx, cancel)
 	defer r.leave()

@@ -56,10 +56,12 @@ func inferFacts(file repo.Stored, others []snapshot) facts {
 func newFacts(file repo.Stored, others []snapshot) facts {
 	at, taken := file.Paths[0], file.Time.UTC()
 	origin := derivedUUID(at, taken.String(), file.Tree.String())
-	f := facts{Local: derivedUUID(origin.String()), Path: at, Inferred: true,
-		Sidecar: receive.Sidecar{Schema: sidecarSchema, Received: taken,
-			Source: certs.ID(sha256.Sum256([]byte(file.Hostname))).String(), SourceName: file.Hostname,
-			Share: strings.TrimPrefix(at, "/"), ShareUUID: derivedUUID(at), Snapshot: origin, Taken: taken}}
+	f := facts{
+		Local: derivedUUID(origin.String()), Path: at, Inferred: true,
+		Schema: sidecarSchema, Received: taken,
+		Source: certs.ID(sha256.Sum256([]byte(file.Hostname))).String(), SourceName: file.Hostname,
+		Share: strings.TrimPrefix(at, "/"), ShareUUID: derivedUUID(at), Snapshot: origin, Taken: taken,
+	}
 	if certs.CheckName(f.SourceName) != nil {
 		f.SourceName = "unknown"
 	}

@@ -22,8 +22,10 @@ func TestShareOperation_ListsOnlyExceptionsInTheTable(t *testing.T) {
 		"missing": {control.RestorePart{Action: control.PartMissing}, true},
 	} {
 		c.part.Share = "photos/raw"
-		o := control.ShareOperation{Shares: []control.ShareChange{{Share: "photos", Path: "/live", Snapshot: "1", TakenAt: taken}},
-			Restore: &control.RestorePlan{Parts: []control.RestorePart{{Share: "photos", Action: control.PartCreate, TakenAt: taken}, c.part}}}
+		o := control.ShareOperation{
+			Shares:  []control.ShareChange{{Share: "photos", Path: "/live", Snapshot: "1", TakenAt: taken}},
+			Restore: &control.RestorePlan{Parts: []control.RestorePart{{Share: "photos", Action: control.PartCreate, TakenAt: taken}, c.part}},
+		}
 		text := strings.Join(phrase.Strings(Style{}.ShareOperation(o, true)), "\n")
 		if strings.Count(text, "photos ") != 1 || strings.Contains(text, "photos/raw") != c.isListed {
 			t.Errorf("%s:\n%s", name, text)

@@ -45,7 +45,8 @@ func TestHealthConditions(t *testing.T) {
 		"missing disk": {
 			btrfs.Health{
 				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
-				Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}}},
+				Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}},
+			},
 			false,
 			"critical: disk 2 of pool tank is missing: if another one fails, data is lost. | when it is connected again: sudo umount /mnt/tank && sudo mount /mnt/tank && sudo btrfs scrub start /mnt/tank | if it has failed: sudo btrfs replace start -B 2 /dev/NEW-DISK /mnt/tank && sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},
@@ -57,7 +58,8 @@ func TestHealthConditions(t *testing.T) {
 		"written while a disk was missing": {
 			btrfs.Health{
 				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
-				Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}}},
+				Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}},
+			},
 			false,
 			"degraded: part of the metadata of pool tank is stored as single, which has less redundancy than the rest, raid1. | sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},
@@ -70,7 +72,8 @@ func TestHealthConditions(t *testing.T) {
 		"empty chunks after a replacement": {
 			btrfs.Health{
 				Total: 4 * tib, Free: tib, Profile: "raid1", MetadataProfile: "raid1",
-				Leftovers: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}}},
+				Leftovers: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}},
+			},
 			false,
 			"note: pool tank has empty single chunks beside its raid1 ones; nothing is at risk. | sudo btrfs balance start -dconvert=raid1,soft -mconvert=raid1,soft /mnt/tank",
 		},

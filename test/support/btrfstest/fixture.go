@@ -77,7 +77,8 @@ func (b *fixture) spec(share btrfs.Share, snap btrfs.Snapshot, parent btrfs.UUID
 	return receive.Spec{
 		Source: suiteSource, SourceName: "attic", Share: share.Name, ShareUUID: share.UUID, Task: snap.Tasks[0],
 		Run:      b.run,
-		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent}
+		Snapshot: snap.Origin, CTransID: snap.CTransID, Taken: snap.Time, Parent: parent,
+	}
 }
 
 func (b *fixture) stream(snap, parent btrfs.UUID) []byte {

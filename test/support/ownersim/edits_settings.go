@@ -71,8 +71,10 @@ func (s *sim) editAddTask() bool {
 	}
 	named := subject{[]liveShare{s.pickNamed()}, to}
 	share := named.shares[0]
-	req := control.AddTask{Share: share.name, To: to.name,
-		EverySeconds: 3600}
+	req := control.AddTask{
+		Share: share.name, To: to.name,
+		EverySeconds: 3600,
+	}
 	sc := s.withAwaited(scope{mayAdd: named.has, mustAdd: []cell{{share.id, to.place}}}, to)
 	isAdded := s.checkEdit(fmt.Sprintf("task add %q %s", share.name, to), sc, func(dry control.Dry) ([]string, error) {
 		req.Dry = dry

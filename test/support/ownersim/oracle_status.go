@@ -91,7 +91,8 @@ func (s *sim) checkSafe(p control.Protection) error {
 	share, exists := s.disks.find(p.ShareUUID)
 	if s.node(p.Appliance).lost { // the others know only that it is silent
 		share = volume{
-			UUID: p.ShareUUID}
+			UUID: p.ShareUUID,
+		}
 	} else if !exists && !s.protected[p.ShareUUID] {
 		return fmt.Errorf("a share that is gone is shown as safe, %w: %s on %s", errUnreconciled, p.Share, p.Appliance)
 	} else if !exists {
