@@ -1,7 +1,6 @@
 package vaults
 
 import (
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -67,14 +66,14 @@ func TestVault_HasOnlyOneWriter(t *testing.T) {
 
 func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+		a.Write("photos", map[string]string{"other": "good"})
+		a.WantSynced() // the second run replaces the manifest, which is to stay readable
 		before := files(a.T, v, "snapshots/*")
 		a.Write("photos", map[string]string{"one": "newer"})
 		a.WantSynced()
 		a.Halt()
-		damaged := 0
 		for _, path := range files(a.T, v, "snapshots/*") {
 			if !slices.Contains(before, path) {
-				damaged++
 				must(a.T, os.WriteFile(path, []byte(strings.Repeat("rot", 100)), 0o600))
 			}
 		}
@@ -82,7 +81,7 @@ func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 		spare.Check(err)
 		a.Cluster.Advance(5 * time.Minute) // the first check deletes the files
 		meshtest.WantError(a.T, spare.RecoverAll(), problem.CodeRestoreIncomplete,
-			fmt.Sprintf("usb was searched, but %d snapshots in it cannot be read because of damage", damaged))
+			"usb was searched, but 2 snapshots in it cannot be read because of damage")
 		spare.WantFile("photos", "one", "good")
 	})
 }
