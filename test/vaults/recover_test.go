@@ -66,8 +66,11 @@ func TestVault_HasOnlyOneWriter(t *testing.T) {
 
 func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
 	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+		// The manifest is to stay readable. It is replaced once more, when the countdown of deleted files has begun.
+		a.Cluster.Advance(10 * time.Minute)
 		a.Write("photos", map[string]string{"other": "good"})
-		a.WantSynced() // the second run replaces the manifest, which is to stay readable
+		a.WantSynced()
+		a.Cluster.Advance(10 * time.Minute)
 		before := files(a.T, v, "snapshots/*")
 		a.Write("photos", map[string]string{"one": "newer"})
 		a.WantSynced()
