@@ -42,7 +42,8 @@ func TestShares_IgnoreSnapshotsOfOtherTools(t *testing.T) {
 	pooltest.Must(t, err)
 	home, err = p.Share(t.Context(), "home")
 	pooltest.Must(t, err)
-	if want := []string{"vm"}; len(shares) != 3 || !shares[0].Top || !slices.Equal(shares[1].Nested, want) || !slices.Equal(home.Nested, want) {
+	want := []string{"vm"}
+	if len(shares) != 3 || !shares[0].Top || !slices.Equal(shares[1].Nested, want) || !slices.Equal(home.Nested, want) {
 		t.Errorf("Shares() = %+v and Share() = %+v, want only the top, which has mixed, home and home/vm", shares, home)
 	}
 	if got := btrfs.Folders(p.Path()); !slices.Equal(got, []string{"mixed"}) {

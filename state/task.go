@@ -83,8 +83,8 @@ type Task struct {
 	Set btrfs.UUID `cbor:"54,keyasint,omitzero"`
 	// Replaces is the drained appliance whose copy this task replaces, until that drain ends.
 	Replaces certs.ID `cbor:"55,keyasint,omitzero"`
-	// Recursive makes the parts of the share get tasks like this one, now and later. A policy does that for its own tasks.
-	Recursive bool `cbor:"312,keyasint,omitzero"`
+	// Scope says whether the parts of the share get tasks like this one.
+	Scope task.Scope `cbor:"313,keyasint,omitzero"`
 
 	// ReturnsIncrement allows a restore to build on a snapshot that its source still has.
 	ReturnsIncrement bool `cbor:"57,keyasint,omitzero"`

@@ -33,7 +33,7 @@ func (f *fake) verify(_ context.Context, r control.Verify, send func(control.Ver
 	case "photos":
 		o.Copies = append(o.Copies, control.VerifiedCopy{Share: r.Share, Appliance: "nas-c", Pool: "usb", Proof: control.ProofAway})
 	case "docs@nas-a":
-		result.Spoilt = []control.Condition{{
+		result.Altered = []control.Condition{{
 			Text:  "the older snapshot 20261122T101500Z is not as it was received: it is writable. The newest is.",
 			Hints: hint.Texts("when nobody needs it any more: sudo btrfs subvolume delete /mnt2/x"),
 		}}

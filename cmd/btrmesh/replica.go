@@ -155,7 +155,7 @@ func runReplicaDelete(s *session) error {
 	return askConfirmed(s, control.RouteReplicaDelete, req, func(r control.DeletedReplica) error {
 		return s.confirm("replica", r.Replica, s.withLosses(r.History,
 			fmt.Sprintf("This permanently deletes %s with %s from pool %s. The newest is from %s.%s",
-				r.Replica, quantity.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))...)
+				r.Replica, say.ReplicaContents(r, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))...)
 	}, func(r control.DeletedReplica) []string {
 		return s.withLosses(r.History, fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is freed in about a minute.%s",
 			r.Replica, quantity.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r)))
@@ -179,8 +179,8 @@ func runReplicaRepair(s *session) error {
 	switch {
 	case err != nil || s.json || v == nil:
 		return err
-	case v.Repair.Files == 0 && len(v.Spoilt) > 0:
-		return s.block(append([]string{"✓ " + withNested(done) + " counts as a copy."}, warningLines(v.Spoilt, "")...)...)
+	case v.Repair.Files == 0 && len(v.Altered) > 0:
+		return s.block(append([]string{"✓ " + withNested(done) + " counts as a copy."}, warningLines(v.Altered, "")...)...)
 	case v.Compared == "":
 		return s.say("✓ %s needs no repair: all snapshots are readable. Its source is offline, so none was compared.", withNested(done))
 	case v.Repair.Files == 0:
@@ -198,6 +198,6 @@ func runReplicaRepair(s *session) error {
 				quantity.Count(one.Repair.Files, "file"), one.Replica, s.Units.Size(one.Repair.FetchedBytes), one.Compared))
 		}
 	}
-	lines = append(lines, warningLines(v.Spoilt, "")...)
+	lines = append(lines, warningLines(v.Altered, "")...)
 	return s.block(lines...)
 }

@@ -167,13 +167,17 @@ func runSnapshotDelete(s *session) error {
 		return control.DeleteSnapshots{Share: s.arg(0), Snapshot: snapshot, Before: s.text(flagBefore), Dry: dry}
 	}
 	lines := func(format string, c control.SnapshotChange) []string {
-		first := fmt.Sprintf(format, quantity.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)
+		where := "on " + c.Appliance
+		if c.Place != "" {
+			where = "in " + s.place(c.Place)
+		}
+		first := fmt.Sprintf(format, quantity.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, where)
 		return s.withLosses(c.History, withDetailLines(first, c.Snapshots, phrase.Strings(c.Warnings))...)
 	}
 	return askConfirmed(s, control.RouteSnapshotDelete, req, func(c control.SnapshotChange) error {
 		if snapshot != "" {
 			snapshot = c.Snapshots[0] // a relative time may select another one after the prompt
 		}
-		return s.confirm("share", c.Share, lines("This permanently deletes %s of %s on %s.", c)...)
-	}, func(c control.SnapshotChange) []string { return lines("✓ Deleted %s of %s on %s.", c) })
+		return s.confirm("share", c.Share, lines("This permanently deletes %s of %s %s.", c)...)
+	}, func(c control.SnapshotChange) []string { return lines("✓ Deleted %s of %s %s.", c) })
 }

@@ -84,7 +84,7 @@ func taskCommand() command {
 			name: "archive", args: task, dry: true, run: forEachTask(runTaskArchive),
 			help: commandDoc{
 				summary:  "Stop a task and hide it from lists",
-				details:  "The tasks that it brought for nested subvolumes stop too. History, snapshots and replicas are kept. btrmesh task enable brings it back.",
+				details:  "History, snapshots and replicas are kept. btrmesh task enable brings it back.",
 				examples: []string{"sudo btrmesh task archive photos-nas-b"},
 			},
 		},
@@ -238,6 +238,14 @@ func (s *session) activityLines(t control.Task) []string {
 	return append(lines, each(t.Hints.Strings(), func(fix string) string { return detail("hint", fix) })...)
 }
 
+// withFollowers names a changed task, and counts those that changed with it.
+func withFollowers(c control.TaskChange) string {
+	if len(c.Nested) == 0 {
+		return c.Task.Name
+	}
+	return c.Task.Name + " (with " + quantity.Count(int64(len(c.Nested)), "nested subvolume") + ")"
+}
+
 func runTaskEnable(s *session) error {
 	req := control.TaskRequest{Task: s.arg(0), Dry: s.dry}
 	return ask(s, control.RouteTaskEnable, req, func(c control.TaskChange) []string {
@@ -245,10 +253,10 @@ func runTaskEnable(s *session) error {
 		case c.Unchanged:
 			return []string{c.Task.Name + " is already enabled."}
 		case c.Task.NextAt.After(s.now):
-			return []string{"✓ " + c.Task.Name + " enabled. It runs in " +
+			return []string{"✓ " + withFollowers(c) + " enabled. It runs in " +
 				quantity.Duration(c.Task.NextAt.Sub(s.now).Truncate(time.Second)) + "."}
 		}
-		return []string{"✓ " + c.Task.Name + " enabled. It runs as soon as it is due."}
+		return []string{"✓ " + withFollowers(c) + " enabled. It runs as soon as it is due."}
 	})
 }
 
@@ -256,7 +264,7 @@ func runTaskDisable(s *session) error {
 	req := control.DisableTask{Task: s.arg(0), Release: s.has(flagRelease), Dry: s.dry}
 	return ask(s, control.RouteTaskDisable, req, func(c control.TaskChange) []string {
 		name := c.Task.Name
-		text := "✓ " + name + " disabled."
+		text := "✓ " + withFollowers(c) + " disabled."
 		if c.Unchanged {
 			text = name + " is already disabled."
 		}
@@ -282,7 +290,7 @@ func runTaskRename(s *session) error {
 
 func runTaskArchive(s *session) error {
 	return ask(s, control.RouteTaskArchive, control.TaskRequest{Task: s.arg(0), Dry: s.dry}, func(c control.TaskChange) []string {
-		text := "✓ " + c.Task.Name + " is archived. Its history, snapshots and replica are kept."
+		text := "✓ " + withFollowers(c) + " is archived. Its history, snapshots and replica are kept."
 		if c.Task.Policy != "" {
 			text += " Policy " + c.Task.Policy + " brings it back if the share needs the copy."
 		}

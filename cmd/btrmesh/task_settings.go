@@ -109,8 +109,11 @@ func (s *session) addedLines(c control.TaskChange) []string {
 			t.Name, addedOrResumed(c.Resumed), t.Share, s.place(say.Destination(t)), say.Schedule(t.TaskSettings), first),
 	}
 	verb := "copies"
-	if t.Relay {
+	switch {
+	case t.Relay:
 		verb = "relays"
+	case t.LocalOnly:
+		verb = "takes snapshots of"
 	}
 	for _, part := range c.Nested {
 		lines = append(lines, fmt.Sprintf("  Task %s %s the nested subvolume %s.", part.Name, verb, part.Share))
@@ -154,7 +157,7 @@ func (s *session) editedLines(c control.TaskChange) []string {
 		return []string{c.Task.Name + " already has these settings; nothing changed."}
 	}
 	parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text.String() })
-	lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
+	lines := []string{"✓ " + withFollowers(c) + ": " + strings.Join(parts, "; ") + "."}
 	if say.ConcernsHistory(c.History) {
 		lines = append(lines, factLines(s.EditedHistory(c.History))...)
 	}

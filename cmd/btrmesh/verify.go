@@ -58,7 +58,7 @@ func (s *session) printProofs(copies []control.VerifiedCopy) error {
 	for _, c := range copies {
 		lines = append(lines, proofMarks[c.Proof]+" "+s.VerifiedCopy(c, s.place(c.Appliance+":"+c.Pool)).String())
 		if c.Verified != nil {
-			notes = append(notes, warningLines(c.Verified.Spoilt, "")...)
+			notes = append(notes, warningLines(c.Verified.Altered, "")...)
 		}
 	}
 	if err := s.block(lines...); err != nil {

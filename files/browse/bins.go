@@ -3,7 +3,6 @@ package browse
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"io/fs"
 	"slices"
 	"sync"
@@ -170,8 +169,11 @@ func (s *binnedStore) Compare(ctx context.Context, q CompareQuery) ([]filetree.S
 	}
 	q.Snapshots = whole
 	spots, err := s.whole.Compare(ctx, q)
+	if err != nil {
+		return nil, err
+	}
 	var found differences
-	if err := errors.Join(err, found.add(spots...)); err != nil {
+	if err := found.add(spots...); err != nil {
 		return nil, err
 	}
 	err = s.bins.walk(ctx, batches, filetree.Range{Dir: q.Dir, Recursive: true}, func(_ btrfs.UUID, item batchItem) error {

@@ -111,6 +111,9 @@ var holderActions = map[manifest.HolderAction]string{
 }
 
 func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) phrase.Text {
+	if len(c.Nested) > 0 {
+		return phrase.Sprintf("add; %s", nestedTasksText(c.Nested))
+	}
 	if c.Added {
 		return "add"
 	}

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -20,6 +23,7 @@ import (
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/text/apiview"
@@ -124,18 +128,46 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 				tasksOf[t.Share] = append(tasksOf[t.Share], t)
 			}
 		}
+		archives, unopened := copiedArchives(ctx, p, found, tasksOf)
+		found = slices.Concat(found, archives)
+		slices.SortStableFunc(found, func(a, b btrfs.Share) int { return cmp.Compare(a.Name, b.Name) })
 		for _, s := range found {
 			isOfContainer := showsRoot(s.Path) || a.svc.Warnings.Keys.IsStateVolume(s.UUID)
 			if !isOfContainer || len(tasksOf[s.Name]) > 0 {
 				list = append(list, a.share(p, s, snapshots[s.UUID], tasksOf[s.Name]))
 			}
 		}
-		return errors.Join(err, unread)
+		return errors.Join(err, unread, unopened)
 	})
 	for _, gap := range gaps {
 		problem.NoteSilence(ctx, problem.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: phrase.Of(gap.Reason)})
 	}
 	return list
+}
+
+// copiedArchives returns the read-only subvolumes that have an enabled task. A pool does not list those among its shares.
+func copiedArchives(ctx context.Context, p *pools.Pool, listed []btrfs.Share, tasksOf map[string][]control.Task) ([]btrfs.Share, error) {
+	unlisted := maps.Clone(tasksOf)
+	for _, s := range listed {
+		delete(unlisted, s.Name)
+	}
+	var archives []btrfs.Share
+	for name, its := range unlisted {
+		if !slices.ContainsFunc(its, func(t control.Task) bool { return t.Enabled && !t.Relay }) {
+			continue
+		}
+		s, err := p.Share(ctx, name)
+		if shares.IsGone(err) || errors.Is(err, fs.ErrInvalid) {
+			continue
+		}
+		if err != nil {
+			return archives, err
+		}
+		if s.ReadOnly && s.Name == name {
+			archives = append(archives, s)
+		}
+	}
+	return archives, nil
 }
 
 func (a *API) share(p *pools.Pool, s btrfs.Share, snapshots int64, its []control.Task) control.Share {

@@ -7,7 +7,6 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/phrase"
-	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/inventory"
@@ -82,10 +81,10 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 	}
 	done := control.DeletedReplica{
 		Replica: r.Name, Source: r.From, Pool: r.Pool.Name, Snapshots: int64(len(r.Snapshots)), TakenAt: r.Newest().Taken,
-		LastCopy: loss.IsLastCopy, LeftOutElsewhere: loss.LeftOutElsewhere.String(),
+		LastCopy: loss.IsLastCopy, LeftOutElsewhere: loss.LeftOutElsewhere.String(), HasDeletedFiles: loss.HasDeletedFiles,
 	}
 	done.History = a.svc.View.History(account)
-	done.Plan = req.Would("delete %s with %s", phrase.Replica(r.Address), quantity.Count(done.Snapshots, "snapshot"))
+	done.Plan = req.Would("delete %s with %s", phrase.Replica(r.Address), say.ReplicaContents(done, "snapshot"))
 	if req.DryRun && loss.IsLastCopy {
 		done.Plan.Facts = []control.Fact{{Name: "warning", Text: "this may be the last copy: neither the share nor another copy was found"}}
 	}

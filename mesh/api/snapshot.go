@@ -161,6 +161,9 @@ func (a *API) DeleteSnapshots(ctx context.Context, req control.DeleteSnapshots) 
 		return control.SnapshotChange{}, err
 	}
 	shown := a.svc.View.SnapshotChange(subject.Name, change)
+	if r := subject.Replica; r != nil && r.ID.Source == a.Me {
+		shown.Place = a.Name() + ":" + r.Pool.Name
+	}
 	if req.DryRun {
 		shown.Warnings = append(shown.Warnings, a.movedFileWarnings(ctx, subject.Replica, change)...)
 		shown.Plan = apiview.DeletionPlan(shown)

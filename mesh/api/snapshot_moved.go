@@ -55,6 +55,7 @@ func (a *API) movedFileWarnings(ctx context.Context, r *inventory.Replica, chang
 		named += ", …"
 	}
 	return []phrase.Text{
-		phrase.Sprintf("this deletes the only backup of %s in use, until the next copy ends: %s", quantity.Count(int64(len(paths)), "file"), named),
+		phrase.Sprintf("this deletes the only backup of %s in use, until the next copy ends: %s",
+			quantity.Count(int64(len(paths)), "file"), named),
 	}
 }

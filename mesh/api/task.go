@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
@@ -76,7 +77,7 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 	change.Caveats = append(unmetByTask(t, patch.Apply(control.TaskSettings{})), bound...)
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
-		change.Plan.Facts = editFacts(edited, change.History.Pruning())
+		change.Plan.Facts = append(editFacts(edited, change.History.Pruning()), change.Plan.Facts...)
 		if say.ConcernsHistory(change.History) {
 			change.Plan.Facts = append(change.Plan.Facts, a.style().EditedHistory(change.History)...)
 		}
@@ -103,10 +104,19 @@ func (a *API) style() say.Style { return say.Style{Zone: a.Zone()} }
 
 // showChange renders the result of a command. dryRun is nil for a real one.
 func (a *API) showChange(c tasks.Change, dryRun *control.Plan) control.TaskChange {
-	if dryRun != nil {
-		return control.TaskChange{Plan: dryRun}
+	var parts []control.Task
+	var names []string
+	for _, t := range c.Parts {
+		parts = append(parts, a.svc.View.Task(t))
+		names = append(names, t.Name)
 	}
-	return control.TaskChange{Task: new(a.svc.View.Task(c.Task)), Unchanged: c.Unchanged, Run: c.Run, Cancelled: c.Cancelled}
+	if dryRun == nil {
+		return control.TaskChange{Task: new(a.svc.View.Task(c.Task)), Nested: parts, Unchanged: c.Unchanged, Run: c.Run, Cancelled: c.Cancelled}
+	}
+	if len(names) > 0 {
+		dryRun.Facts = append(dryRun.Facts, control.Fact{Name: "nested", Text: phrase.Sprintf("the same for %s", btrfs.Some(names))})
+	}
+	return control.TaskChange{Plan: dryRun}
 }
 
 // EnableTask enables a task.

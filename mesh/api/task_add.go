@@ -41,10 +41,8 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	isRecursive := (req.Recursive == nil || *req.Recursive) && !req.LocalOnly && ends.From.IsZero()
-	ends.Adjust = func(t *state.Task) { t.Recursive = isRecursive }
 	change, err := a.addTask(ctx, req, ends)
-	if err == nil && isRecursive && !req.DryRun && len(ends.Share.Nested) > 0 {
+	if err == nil && !req.DryRun && bringsParts(req, ends) {
 		change, err = a.withParts(ctx, change, ends.Share)
 	}
 	if err != nil {
@@ -52,6 +50,11 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	}
 	change.Caveats = append(bound, change.Caveats...)
 	return a.withPlaced(change, placed, ends.Target.Name), nil
+}
+
+// bringsParts reports whether a new task brings further ones at once.
+func bringsParts(req control.AddTask, ends tasks.Ends) bool {
+	return req.IsRecursive() && ends.From.IsZero() && len(ends.Share.Nested) > 0
 }
 
 // withParts adds the tasks for the nested subvolumes of a new task's share. Its warning then names only those that got none.
@@ -109,6 +112,7 @@ func (a *API) resolveEnds(ctx context.Context, share, to, pool string, localOnly
 func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends) (control.TaskChange, error) {
 	added, err := a.svc.Tasks.Add(ctx, tasks.Request{
 		Name: req.Name, Pool: req.Pool, Settings: req.TaskSettings, NoVerify: req.NoVerify, LocalOnly: req.LocalOnly,
+		Recursive: req.IsRecursive(),
 	}, ends, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err
@@ -120,6 +124,9 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 	}
 	if req.DryRun {
 		would := a.previewTask(added, ends)
+		if bringsParts(req, ends) {
+			would.Facts = append(would.Facts, control.Fact{Name: "nested", Text: nestedTasksText(ends.Share.Nested)})
+		}
 		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), nil
 	}
 	change := control.TaskChange{
@@ -138,6 +145,10 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 			phrase.Sprintf("%s is being drained, so this task will be replaced and archived%s", ends.Target.Name, keep.After(". To keep it: ")))
 	}
 	return a.withIgnored(ctx, change, added.Task), nil
+}
+
+func nestedTasksText(nested []string) phrase.Text {
+	return phrase.Sprintf("each nested subvolume gets such a task too: %s", btrfs.Some(nested))
 }
 
 // foreignBase names another tool's snapshot that serves as the first parent, if any.

@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"btrmesh/internal/phrase"
-	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
@@ -18,7 +17,7 @@ func (s *Server) deleteReplica(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	intro := []phrase.Text{phrase.Sprintf("This permanently deletes %s from %s. The newest is from %s.",
-		quantity.Count(would.Snapshots, "restore point"), poolPhrase(would.Pool), s.locale().When(would.TakenAt))}
+		say.ReplicaContents(would, "restore point"), poolPhrase(would.Pool), s.locale().When(would.TakenAt))}
 	if would.LastCopy {
 		intro = append(intro, "Warning: neither the share nor another copy that is as new was found.")
 	}

@@ -53,8 +53,8 @@ func (s *Server) verificationJob(req control.Verify) jobFunc {
 		var lines []phrase.Text
 		for _, c := range copies {
 			lines = append(lines, phrase.Of(s.plain(s.style().VerifiedCopy(c, s.locale().Place(c.Appliance, c.Pool)))))
-			for _, spoilt := range cmp.Or(c.Verified, &control.Verification{}).Spoilt {
-				lines = append(lines, spoilt.Text)
+			for _, altered := range cmp.Or(c.Verified, &control.Verification{}).Altered {
+				lines = append(lines, altered.Text)
 			}
 		}
 		if err == nil {
@@ -86,8 +86,8 @@ func (s *Server) repairReplica(r *http.Request) (*form.Form, error) {
 			return form.Outcome{}, err
 		}
 		result := form.Outcome{Notice: phrase.Of(s.plain(s.style().Verified(j.Operation())))}
-		for _, spoilt := range j.Operation().Verified.Spoilt {
-			result.Details = append(result.Details, spoilt.Text)
+		for _, altered := range j.Operation().Verified.Altered {
+			result.Details = append(result.Details, altered.Text)
 		}
 		return result, nil
 	}

@@ -79,7 +79,7 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 		a.Write("photos", map[string]string{"two": "changed"})
 		a.Trigger(task, true)
 		o := b.VerifyOne(control.Verify{})
-		if o.Error != nil || o.Verified.Compared == "" || o.Verified.Snapshots != 1 || len(o.Verified.Spoilt) != 1 {
+		if o.Error != nil || o.Verified.Compared == "" || o.Verified.Snapshots != 1 || len(o.Verified.Altered) != 1 {
 			t.Errorf("compared after a full run: %+v %v", o, o.Error)
 		}
 		if all, err := b.Replicas(b.Ctx(), control.Where{}); err != nil || all[0].State != control.StateOK {

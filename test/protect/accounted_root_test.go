@@ -260,7 +260,8 @@ func TestByProduct_StaysExcluded(t *testing.T) {
 func wantTaskFor(a *lab.Appliance, share string, want bool) {
 	a.T.Helper()
 	a.Must("protect")
-	if got := slices.ContainsFunc(lab.Items[control.Task](a, "task", "list"), func(t control.Task) bool { return t.Share == share }); got != want {
+	got := slices.ContainsFunc(lab.Items[control.Task](a, "task", "list"), func(t control.Task) bool { return t.Share == share })
+	if got != want {
 		a.T.Fatalf("%s has a task: %t, want %t", share, got, want)
 	}
 }

@@ -169,3 +169,15 @@ func TestFullPlace_SendsOneAlertForItsThinning(t *testing.T) {
 		m.WantAlerts(time.Minute, "nas-a note "+warncode.PlaceThinned)
 	})
 }
+
+func TestDeleteReplica_AnnouncesItsDeletedFiles(t *testing.T) {
+	withFillingPlace(t, task.Patch{}, func(p *fillingPlace) {
+		p.liveBriefly("photos/raw", "brief", "ten minutes")
+		meshtest.DisableTask(p.a, "photos-raw-nas-b")
+		would, err := p.b.DeleteReplica(p.b.Ctx(), control.DeleteReplica{Replica: "photos/raw@nas-a", DryRun: true})
+		p.b.Check(err)
+		if got := would.Plan.Would.String(); !strings.HasSuffix(got, " and the deleted files that it keeps") {
+			p.a.T.Errorf("the preview says %q", got)
+		}
+	})
+}

@@ -1,9 +1,14 @@
 package protect
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -30,5 +35,127 @@ func TestTask_IncludesPartsUntilTheyAreArchived(t *testing.T) {
 		a.Check(err)
 		a.Cluster.Advance(11 * time.Minute)
 		a.WantTasks("photos-nas-b photos-raw-later-nas-b photos-raw-nas-b")
+	})
+}
+
+func addWithParts(a *meshtest.Member, req control.AddTask) control.TaskChange {
+	a.T.Helper()
+	req.EverySeconds = cmp.Or(req.EverySeconds, 600)
+	added, err := a.AddTask(a.Ctx(), req)
+	a.Check(err)
+	return added
+}
+
+// wantEnabled checks the sorted names of the enabled tasks.
+func wantEnabled(a *meshtest.Member, want ...string) {
+	a.T.Helper()
+	var got []string
+	for _, t := range a.Recorded().Tasks {
+		if t.Enabled {
+			got = append(got, t.Name)
+		}
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		a.T.Errorf("the enabled tasks are %q, want %q", got, want)
+	}
+}
+
+func TestTask_PartsFollowCommandsUntilTheOwnerChangesThem(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+		const outer, raw, private = "photos-nas-b", "photos-raw-nas-b", "photos-private-nas-b"
+		a.NewShare("photos/private", nil)
+		addWithParts(a, control.AddTask{Share: "photos", To: b.Name})
+		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: private})
+		a.Check(err)
+
+		a.Set(outer, `{"every_seconds":120}`)
+		if got := a.Shown(raw).EverySeconds; got != 120 {
+			a.T.Errorf("the part runs every %d seconds", got)
+		}
+		meshtest.DisableTask(a, outer)
+		wantEnabled(a)
+
+		preview, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: outer, DryRun: true})
+		if err != nil || !strings.Contains(fmt.Sprint(preview.Plan.Facts), raw) {
+			a.T.Errorf("the preview is %+v, %v", preview.Plan, err)
+		}
+		_, err = a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: outer})
+		a.Check(err)
+		a.WantTasks("")
+		_, err = a.EnableTask(a.Ctx(), control.TaskRequest{Task: outer})
+		a.Check(err)
+		a.Cluster.Advance(11 * time.Minute)
+		wantEnabled(a, outer, raw)
+
+		a.Set(raw, `{"every_seconds":900}`)
+		meshtest.DisableTask(a, outer)
+		wantEnabled(a, raw)
+	})
+}
+
+func TestTask_ScriptMayAddThePartsItself(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+		addWithParts(a, control.AddTask{Share: "photos", To: b.Name})
+		req := control.AddTask{Share: "photos/raw", To: b.Name, Name: "raw", EverySeconds: 900}
+		addWithParts(a, req)
+		a.Cluster.Advance(16 * time.Minute)
+		wantEnabled(a, "photos-nas-b", "raw")
+		if got := a.Shown("raw").EverySeconds; got != 900 {
+			a.T.Errorf("the part runs every %d seconds", got)
+		}
+		b.WantFile(b.NewestPath("photos/raw@nas-a"), "negative", "1")
+		_, err := a.AddTask(a.Ctx(), req)
+		meshtest.WantCode(a.T, err, problem.CodeTaskExists)
+	})
+}
+
+func TestTask_LocalOnlyIncludesParts(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, _, _ *meshtest.Member) {
+		preview := addWithParts(a, control.AddTask{Share: "photos", LocalOnly: true, DryRun: true})
+		if !strings.Contains(fmt.Sprint(preview.Plan.Facts), "raw") {
+			a.T.Errorf("the preview omits the part: %+v", preview.Plan)
+		}
+		addWithParts(a, control.AddTask{Share: "photos", LocalOnly: true})
+		a.NewShare("photos/later", map[string]string{"two": "2"})
+		a.Cluster.Advance(21 * time.Minute)
+		a.Check(a.RestoreAs(control.RestoreShare{Share: "photos", As: "copy"}))
+		a.WantFile("copy/raw", "negative", "1")
+		a.WantFile("copy/later", "two", "2")
+	})
+}
+
+func TestDrain_KeepsSendingAPartUntilItHasMoved(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, c *meshtest.Member) {
+		addWithParts(a, control.AddTask{Share: "photos", To: b.Name})
+		a.WantSynced()
+		a.Write("photos/raw", map[string]string{"large": meshtest.Blob(1, 4<<20)})
+		meshtest.Allow(a.T, c, control.AllowPool{QuotaBytes: 2 << 20})
+		_, err := a.Drain(a.Ctx(), control.DrainAppliance{Appliance: b.Name, To: c.Name})
+		a.Check(err)
+		a.Cluster.Advance(21 * time.Minute)
+		a.Write("photos/raw", map[string]string{"negative": "2"})
+		a.Cluster.Advance(11 * time.Minute)
+		b.WantFile(b.NewestPath("photos/raw@nas-a"), "negative", "2")
+	})
+}
+
+func TestApply_IncludesPartsAsExported(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, _, _ *meshtest.Member) {
+		const table = "[[task]]\nshare = \"photos\"\nevery = \"10m\"\n"
+		a.WantApplied(control.Apply{TOML: table + "to = \"nas-b\"\n" + table + "to = \"nas-c\"\nrecursive = false\n"}, 2)
+		a.Cluster.Advance(11 * time.Minute)
+		wantEnabled(a, "photos-nas-b", "photos-nas-c", "photos-raw-nas-b")
+		wantExport := func(tables, alone int) {
+			a.T.Helper()
+			text := a.MustExport()
+			if strings.Count(text, "[[task]]") != tables || strings.Count(text, "recursive = false") != alone {
+				a.T.Errorf("want %d tasks, of which %d are not recursive:\n%s", tables, alone, text)
+			}
+		}
+		wantExport(2, 1)
+		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-nas-b"})
+		a.Check(err)
+		wantExport(2, 2)
 	})
 }

@@ -170,6 +170,9 @@ func TestPolicy_CopiesReadOnlyArchives(t *testing.T) {
 	if list := b.Must("replica", "list"); strings.Contains(list, "yesterday") {
 		t.Errorf("an old version was copied:\n%s", list)
 	}
+	if list := a.Must("share", "list"); !strings.Contains(list, "archive") || strings.Contains(list, "yesterday") {
+		t.Errorf("the shares are:\n%s", list)
+	}
 	a.ReplaceDisk()
 	a.Must("recover", "--yes")
 	a.InPool("grep old archive/file; grep old photos/2019/file; grep old imported/gone/file")

@@ -81,7 +81,8 @@ type paper struct {
 func newDesk(c *meshtest.Cluster, seed uint64) *desk {
 	a := c.Nodes[0]
 	d := &desk{
-		Member: a, holder: a, random: rand.New(rand.NewPCG(seed, 1)), shares: []string{"docs", "photos", "photos/raw"}, isPaused: map[string]bool{},
+		Member: a, holder: a, random: rand.New(rand.NewPCG(seed, 1)),
+		shares: []string{"docs", "photos", "photos/raw"}, isPaused: map[string]bool{},
 	}
 	place := []string{"nas-b", "nas-a:usb", "box"}[seed%3]
 	switch place {

@@ -339,7 +339,7 @@ func (h *handingOver) endStandIns(ctx context.Context, handedOver []state.Task) 
 			if !isPlaceOfHome || !isThirdMember || t.Policy != "" {
 				continue
 			}
-			if _, err := h.Tasks.Archive(ctx, t.Name, false); err != nil {
+			if err := h.Tasks.ArchiveAlone(ctx, t.Name); err != nil {
 				return err
 			}
 		}

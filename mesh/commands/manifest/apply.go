@@ -119,7 +119,11 @@ func (svc *Service) Export(ctx context.Context, options []Option) (string, error
 		isUsed := func(t state.Task) bool { return t.Place() == p.ID && t.Phase != task.Archived }
 		return slices.ContainsFunc(policies, isNamed) || slices.ContainsFunc(u.Tasks, isUsed)
 	})
-	stored := Stored{Policies: policies, Tasks: u.Tasks, Places: places, Grants: grants, Members: members, options: values}
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks) // an archived one can exclude a part
+	if err != nil {
+		return "", fmt.Errorf("read tasks: %w", err)
+	}
+	stored := Stored{Policies: policies, Tasks: all, Places: places, Grants: grants, Members: members, options: values}
 	return Format(stored, svc.Peers.NameOf)
 }
 

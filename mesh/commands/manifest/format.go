@@ -77,10 +77,14 @@ func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 		d.place(p, nameOf)
 	}
 	members := stored.Members
+	implied := impliedTasks(stored.Tasks)
 	for _, t := range stored.Tasks {
-		isOwners := t.Policy == "" && t.RelayedWith == ""
+		isOwners := t.Policy == "" && t.RelayedWith == "" && !implied[t.Name]
 		if isOwners && !t.Unconfirmed && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
 			d.task(t, nameOf)
+			if lifecycle.KindOf(t) != lifecycle.Relay && !includesAllParts(t, stored.Tasks) {
+				put(d, "recursive", false)
+			}
 		}
 	}
 	for _, forAll := range []bool{false, true} { // a new grant to one member would inherit from the one for all
@@ -107,6 +111,26 @@ func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 		directives += ignoreOffDirective + "\n"
 	}
 	return strings.TrimPrefix(directives+d.String(), "\n"), d.err
+}
+
+// includesAllParts reports whether t brings the tasks of its parts, and the owner has archived none of those.
+func includesAllParts(t state.Task, all []state.Task) bool {
+	isArchived := func(part state.Task) bool { return part.Phase == task.Archived }
+	return t.Scope != task.Alone && !slices.ContainsFunc(lifecycle.TasksInside(t, all), isArchived)
+}
+
+// impliedTasks returns the names of the tasks that the table of another one brings back.
+func impliedTasks(all []state.Task) map[string]bool {
+	implied := map[string]bool{}
+	for _, t := range all {
+		if t.Phase == task.Archived || !includesAllParts(t, all) {
+			continue
+		}
+		for _, part := range lifecycle.PartsFollowing(t, all) {
+			implied[part.Name] = true
+		}
+	}
+	return implied
 }
 
 func (d *document) grant(g state.Grant, members map[certs.ID]policy.Standing, nameOf func(certs.ID) string) {

@@ -65,6 +65,7 @@ type Task struct {
 	Name, Share, To, Pool string
 	LocalOnly             bool
 	Enabled               *bool // nil if not given
+	Recursive             *bool // likewise; it applies only to a new task
 	Set                   task.Patch
 }
 
@@ -242,6 +243,8 @@ func (t *Task) set(f field) (err error) {
 		t.Pool = f.text()
 	case "local-only":
 		t.LocalOnly, err = f.boolean()
+	case "recursive":
+		t.Recursive, err = f.optionalBoolean()
 	default:
 		err = f.setting(&t.Set, &t.Enabled)
 	}

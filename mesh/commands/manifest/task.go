@@ -18,6 +18,7 @@ type TaskChange struct {
 	Name    string
 	Added   bool
 	New     state.Task    // zero unless Added
+	Nested  []string      // the subvolumes that New includes
 	Edit    *tasks.Edited // nil unless settings change
 	Enabled *bool         // nil unless the task is switched on or off
 }
@@ -64,18 +65,23 @@ func (p *planner) planTask(ctx context.Context, t Task) (step, error) {
 	}
 	req := tasks.Request{
 		Name: t.Name, Pool: t.Pool, LocalOnly: t.LocalOnly, Settings: t.Set.Apply(task.Settings{}), NoVerify: t.Set.DisablesVerify(),
+		Recursive: t.Recursive == nil || *t.Recursive,
 	}
 	would, err := p.Tasks.Add(ctx, req, ends, true)
 	if err != nil {
 		return step{}, err
 	}
 	added := would.Task
+	change := TaskChange{Name: added.Name, Added: true, New: added}
+	if added.Scope == task.WithParts {
+		change.Nested = ends.Share.Nested
+	}
 	return step{
 		claims: []claim{
 			{kind: "task", name: added.Name},
 			{kind: "copy", name: added.TargetPool, subvolume: added.ShareUUID, appliance: added.Target},
 		},
-		change: Change{Task: &TaskChange{Name: added.Name, Added: true, New: added}},
+		change: Change{Task: &change},
 		execute: func() error {
 			ends.Batch = p.batch
 			_, err := p.Tasks.Add(ctx, req, ends, false)

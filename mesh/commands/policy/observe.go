@@ -82,6 +82,11 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		}
 		return nil
 	})
+	for _, t := range r.tasks {
+		if t.LocalOnly {
+			o.Local = append(o.Local, placement.Task{Name: t.Name, Share: t.ShareUUID, Phase: lifecycle.PhaseOf(t), Scope: t.Scope})
+		}
+	}
 	o.Pools = svc.localPools(views, unread, r.tasks)
 	for i, p := range r.policies {
 		r.policies[i] = placement.Follow(p, o.World, o.tasks)
@@ -164,8 +169,7 @@ func (svc *Service) observeTask(t state.Task, role state.Role, inv *inventory.In
 	current := health.Lateness(svc.Now().Sub(inv.AsOf(held)), t.Settings) == health.OK
 	observed := placement.Task{
 		Name: t.Name, Policy: t.Policy, Share: t.ShareUUID, Set: t.Set, Target: t.Target, TargetPool: t.TargetPool, Replaces: t.Replaces,
-		Recursive: t.Recursive,
-		Phase:     lifecycle.PhaseOf(t), Stored: t.LastCommitted != "", MayBeAway: time.Duration(t.AwaySeconds) * time.Second,
+		Scope: t.Scope, Phase: lifecycle.PhaseOf(t), Stored: t.LastCommitted != "", MayBeAway: time.Duration(t.AwaySeconds) * time.Second,
 		Confirmed: counts && current && svc.Now().Sub(held.ObservedAt) <= health.MaxReportAge,
 	}
 	if role == shares.Copy && observed.Phase == task.Disabled { // the next takeover resumes it

@@ -33,8 +33,8 @@ func (svc *Service) Reconcile(ctx context.Context) error {
 	}
 	isDraining := slices.ContainsFunc(r.peers, func(p state.Peer) bool { return p.Draining })
 	hasReplacement := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Phase != task.Archived && !t.Replaces.IsZero() })
-	hasRecursive := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Enabled && t.Recursive })
-	if len(r.policies) == 0 && !isDraining && !hasReplacement && !hasRecursive {
+	bringsParts := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Enabled && t.Scope != task.Alone })
+	if len(r.policies) == 0 && !isDraining && !hasReplacement && !bringsParts {
 		svc.publish(r, placement.Result{})
 		return nil
 	}
@@ -82,7 +82,7 @@ func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placemen
 	if err := svc.storeLists(r); err != nil { // the next reconciliation finds the same renames
 		svc.Log.Error("policies not updated", "err", err)
 	}
-	if len(result.Changes) > 0 {
+	if len(result.Changes)+len(result.Local) > 0 {
 		svc.Placing.Store(true)
 		defer svc.WakeUp()
 		defer svc.Placing.Store(false)
@@ -100,7 +100,12 @@ func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placemen
 		}
 		done = append(done, c)
 	}
-	if len(done) > 0 {
+	for _, c := range result.Local {
+		if err := svc.execute(ctx, batch, r, o, c); err != nil {
+			svc.Log.Warn("nested subvolume not included", "task", c.Like, "err", err)
+		}
+	}
+	if len(done)+len(result.Local) > 0 {
 		svc.Store.FlushMirror()
 	}
 	result.Changes = done
@@ -118,18 +123,29 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 		}
 		return svc.Tasks.Place(ctx, batch, tasks.Placement{
 			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
-			Settings: settings, Recursive: slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like && t.Recursive }),
+			Settings: settings, Scope: r.scopeFor(c),
 			Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})
 	case placement.Archive:
-		_, err := svc.Tasks.Archive(ctx, c.Task.Name, false)
-		return err
+		return svc.Tasks.ArchiveAlone(ctx, c.Task.Name)
 	case placement.Regroup:
 		return svc.Tasks.Regroup(c.Task.Name, c.Task.Set)
 	case placement.Settle:
 		return svc.Tasks.Settle(c.Task.Name)
 	}
 	return fmt.Errorf("unknown action %d", c.Action)
+}
+
+// scopeFor returns the scope of the task that c adds. The replacement of a drained task has the same.
+func (r records) scopeFor(c placement.Change) task.Scope {
+	i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like })
+	switch {
+	case i < 0:
+		return task.Alone
+	case c.Task.Replaces.IsZero():
+		return task.AsPart
+	}
+	return r.tasks[i].Scope
 }
 
 // settingsFor returns the settings of the task that c adds.

@@ -71,6 +71,9 @@ func placed(result placement.Result) []Placed {
 	for _, g := range result.Goals {
 		shares[g.Share.UUID] = g.Share
 	}
+	for _, part := range result.Parts {
+		shares[part.UUID] = part
+	}
 	var list []Placed
 	for _, c := range result.Changes {
 		if c.Action == placement.Add {

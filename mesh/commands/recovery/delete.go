@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 // Loss describes the protection that ends with a deletion.
 type Loss struct {
 	IsLastCopy       bool
+	HasDeletedFiles  bool          // the first replica keeps files that none of its snapshots has
 	LeftOutElsewhere ignore.Filter // for the first replica; see loss.Survey.LeftOut
 }
 
@@ -55,7 +57,11 @@ func (svc *Service) DeleteTogether(ctx context.Context, replicas []inventory.Rep
 	if err != nil {
 		return Loss{}, err
 	}
-	lost := Loss{LeftOutElsewhere: elsewhere.LeftOut(doomed[0])}
+	bins, err := pool.Bins(ctx, replicas[0].Replica)
+	if err != nil {
+		return Loss{}, fmt.Errorf("list the deleted files of %s: %w", replicas[0].Name, err)
+	}
+	lost := Loss{LeftOutElsewhere: elsewhere.LeftOut(doomed[0]), HasDeletedFiles: len(bins) > 0}
 	lost.IsLastCopy = slices.ContainsFunc(deletions, func(deletion catalog.Plan) bool {
 		return slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
 	})

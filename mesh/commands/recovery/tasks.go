@@ -49,7 +49,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			t.Share = s.name
 			t.Settings = recoveredSettings(old.Settings)
 			t.Policy = old.Policy
-			t.Recursive = old.Recursive
+			t.Scope = old.Scope
 			t.ShareUUID = best.Copy.Share
 			shares.SetLineage(&t, cmp.Or(at, best).Lineage)
 			t.Recovering = true

@@ -21,16 +21,16 @@ type Placement struct {
 	Share    btrfs.Share
 	Original btrfs.UUID // the subvolume that Share was restored from, if any
 
-	Target     certs.ID
+	Target     certs.ID // zero for local snapshots
 	TargetPool string
 	Unplugged  bool // the target pool is not mounted
 	Settings   effective.Settings
 
 	// See state.Task.
-	Policy    string
-	Set       btrfs.UUID
-	Replaces  certs.ID
-	Recursive bool
+	Policy   string
+	Set      btrfs.UUID
+	Replaces certs.ID
+	Scope    task.Scope
 }
 
 // Place adds the task for a placement, or revives an archived one for the same copy.
@@ -53,7 +53,7 @@ func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error 
 			return svc.revive(ctx, t, p)
 		}
 	}
-	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
+	_, err = svc.Add(ctx, Request{Pool: p.TargetPool, LocalOnly: p.Target.IsZero()}, Ends{
 		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings.Settings, Adjust: p.adopt, Offline: p.Unplugged, Batch: batch,
 		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
 	}, false)
@@ -83,7 +83,7 @@ func (p Placement) adopt(t *state.Task) {
 	t.Policy = p.Policy
 	t.Set = p.Set
 	t.Replaces = p.Replaces
-	t.Recursive = p.Recursive
+	t.Scope = p.Scope
 	impose(t, p.Settings, earlier)
 }
 

@@ -1,19 +1,15 @@
 package tasks
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/commands/snapshots"
-	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/inventory"
@@ -21,9 +17,6 @@ import (
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
-
-// A relay has one task for each part of its replica. These followers have its settings, and stop with it. A
-// follower that the owner adds or changes becomes a relay of its own.
 
 // FollowParts gives each relay the tasks that its parts need now. Status warns of a part that gets none.
 func (svc *Service) FollowParts(ctx context.Context) error {
@@ -139,57 +132,6 @@ func (svc *Service) reviseAndStore(tx *state.Tx, t state.Task, r Revision) error
 	return tx.PutTask(t)
 }
 
-// followersOf returns the stored followers of t.
-func followersOf(tx *state.Tx, t state.Task) ([]state.Task, error) {
-	if !t.RelaysParts || t.Phase == task.Archived {
-		return nil, nil
-	}
-	all, err := tx.Tasks()
-	return followers(t, all), err
-}
-
-// revisionBetween returns the revision that repeats the owner's change of a relay.
-func revisionBetween(old, changed state.Task) Revision {
-	r := Revision{Changed: old.Differences(changed.Settings), Settings: changed.Settings}
-	switch {
-	case changed.Phase == task.Archived:
-		r.Commands = []lifecycle.Event{lifecycle.Archive}
-	case old.Enabled && !changed.Enabled:
-		r.Commands = []lifecycle.Event{lifecycle.Disable}
-	case !old.Enabled && changed.Enabled:
-		r.Commands = []lifecycle.Event{lifecycle.Enable}
-	}
-	return r
-}
-
-// passOn repeats the owner's change of a task for its followers. If it was a follower, it no longer is.
-func (svc *Service) passOn(tx *state.Tx, old state.Task, changed *state.Task) error {
-	changed.RelayedWith = ""
-	all, err := followersOf(tx, old)
-	if err != nil {
-		return err
-	}
-	for _, t := range all {
-		if err := svc.reviseAndStore(tx, t, revisionBetween(old, *changed)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// editsWithFollowers returns the settings that t and its followers get if the owner gives t new ones.
-func (svc *Service) editsWithFollowers(t state.Task, settings task.Settings) ([]snapshots.Edit, error) {
-	all, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Task, error) { return followersOf(tx, t) })
-	if err != nil {
-		return nil, err
-	}
-	var revisions []Revision
-	for _, edited := range append([]state.Task{t}, all...) {
-		revisions = append(revisions, Revision{Task: edited, Changed: t.Differences(settings), Settings: settings})
-	}
-	return Edits(revisions), nil
-}
-
 // relayedParts returns the enabled tasks of the parts of a relay.
 func (svc *Service) relayedParts(ctx context.Context, relay state.Task) ([]state.Task, error) {
 	replicas, err := svc.Inventory.ListInPools(ctx)
@@ -219,59 +161,4 @@ func (svc *Service) addRelay(ctx context.Context, req Request, of Ends, dry bool
 	}
 	added.Parts, err = svc.relayedParts(ctx, added.Task)
 	return added, err
-}
-
-// followerFor returns the follower that already does the work of a new task.
-func (svc *Service) followerFor(added state.Task) (state.Task, bool, error) {
-	if lifecycle.KindOf(added) != lifecycle.Relay {
-		return state.Task{}, false, nil
-	}
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	t, _ := relayOf(added.Received(), seq.Filter(all, func(t state.Task) bool { return lifecycle.RelaysAlong(added, t) }))
-	return t, t.RelayedWith != "" && t.Phase != task.Archived, err
-}
-
-// adoptFollower turns a follower into the task that the owner has requested.
-func (svc *Service) adoptFollower(ctx context.Context, follower state.Task, nt newTask, of Ends, dry bool) (Added, error) {
-	name := cmp.Or(nt.given.Name, follower.Name)
-	if _, err := svc.Rename(ctx, follower, name, true); err != nil {
-		return Added{}, err
-	}
-	if name != follower.Name && !dry {
-		if err := svc.stopAndRename(ctx, follower, name); err != nil {
-			return Added{}, err
-		}
-		follower.Name = name
-	}
-	change, err := svc.modify(follower.Name, dry, func(tx *state.Tx, t *state.Task) (bool, error) {
-		t.Settings = nt.Task.Settings
-		t.KeepTarget = cmp.Or(nt.given.Settings.KeepTarget, follower.KeepTarget) // the default must not prune its history
-		t.RunRequested = svc.Now()
-		_, err := svc.command(tx, t, lifecycle.Enable)
-		if of.Adjust != nil {
-			of.Adjust(t)
-		}
-		return false, err
-	})
-	change.Task.Name = name
-	return Added{Task: change.Task, TargetPool: nt.remote}, err
-}
-
-// stopAndRename renames a follower that may be running. If it fails, the relay enables the follower again.
-func (svc *Service) stopAndRename(ctx context.Context, t state.Task, name string) error {
-	if _, err := svc.Revise([]Revision{{Task: t, Commands: []lifecycle.Event{lifecycle.Disable}}}, false); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	isPlanCurrent := svc.Steps.Await() // an earlier plan may still start it
-	svc.WakeUp()
-	err := operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
-		return isPlanCurrent() && !svc.isSending(t.Name), nil
-	})
-	if err != nil {
-		return fmt.Errorf("stop %s: %w", t.Name, err)
-	}
-	_, err = svc.Rename(ctx, t, name, false)
-	return err
 }

@@ -84,27 +84,25 @@ func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Change is the result of a command on one task.
 type Change struct {
-	Task      state.Task // as the command leaves it, or would in a dry run
+	Task      state.Task   // as the command leaves it, or would in a dry run
+	Parts     []state.Task // its followers, which the command also changes
 	Unchanged bool
 	Run       uint64 // the number of its active run, if the command concerns that
 	Cancelled bool   // Run was told to stop
 }
 
+// modification changes a task that is about to be stored.
+type modification func(*state.Tx, *state.Task) (unchanged bool, err error)
+
 // modify changes one task in a transaction.
-func (svc *Service) modify(name string, dry bool, change func(*state.Tx, *state.Task) (unchanged bool, err error)) (Change, error) {
+func (svc *Service) modify(name string, dry bool, change modification) (Change, error) {
 	var done Change
 	err := svc.Store.Change(dry, func(tx *state.Tx) (err error) {
 		if done.Task, err = tx.NamedTask(name); err != nil {
 			return err
 		}
-		old := done.Task
 		if done.Unchanged, err = change(tx, &done.Task); err != nil {
 			return err
-		}
-		if !done.Unchanged {
-			if err := svc.passOn(tx, old, &done.Task); err != nil {
-				return err
-			}
 		}
 		return tx.PutTask(done.Task)
 	})
@@ -204,7 +202,7 @@ func (svc *Service) PlanEdit(t state.Task, patch task.Patch) ([]snapshots.Edit, 
 // StoreEdit is like Edit for a caller that has its own account of the loss.
 func (svc *Service) StoreEdit(t state.Task, patch task.Patch, dry bool) (Edited, error) {
 	var old task.Settings
-	change, err := svc.modify(t.Name, dry, func(tx *state.Tx, t *state.Task) (unchanged bool, err error) {
+	change, err := svc.instruct(t.Name, dry, func(tx *state.Tx, t *state.Task) (unchanged bool, err error) {
 		old = t.Settings
 		wanted, err := patched(*t, patch)
 		if err != nil {
@@ -272,7 +270,7 @@ func (svc *Service) Disable(ctx context.Context, name string, dry bool) (Change,
 }
 
 func (svc *Service) setEnabled(ctx context.Context, name string, dry bool, cmd lifecycle.Event) (Change, error) {
-	change, err := svc.modify(name, dry, func(tx *state.Tx, t *state.Task) (bool, error) {
+	change, err := svc.instruct(name, dry, func(tx *state.Tx, t *state.Task) (bool, error) {
 		if cmd == lifecycle.Enable && t.Phase == task.Archived {
 			if err := svc.checkNotReplaced(tx, *t); err != nil {
 				return false, err
@@ -280,16 +278,26 @@ func (svc *Service) setEnabled(ctx context.Context, name string, dry bool, cmd l
 		}
 		return svc.command(tx, t, cmd)
 	})
-	if err != nil {
-		return Change{}, err
+	if err != nil || dry {
+		return change, err
 	}
-	if !dry && !change.Unchanged {
-		event.TaskSwitched(name, change.Task.Enabled).Publish(svc.Log)
+	return change, svc.noteSwitch(ctx, change)
+}
+
+// noteSwitch records that a task and its followers were started or stopped.
+func (svc *Service) noteSwitch(ctx context.Context, change Change) error {
+	for _, t := range append([]state.Task{change.Task}, change.Parts...) {
+		if !change.Unchanged {
+			event.TaskSwitched(t.Name, t.Enabled).Publish(svc.Log)
+		}
+		if t.Enabled {
+			continue
+		}
+		if err := svc.noteDeletion(ctx, t); err != nil {
+			return err
+		}
 	}
-	if !dry && !change.Task.Enabled {
-		return change, svc.noteDeletion(ctx, change.Task)
-	}
-	return change, nil
+	return nil
 }
 
 // noteDeletion records that the share of a stopped task was deleted on purpose, if it is gone and no other task runs.

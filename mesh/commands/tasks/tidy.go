@@ -19,36 +19,22 @@ import (
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
-	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
-// Archive stops a task and hides it.
+// Archive stops a task with its followers, and hides them.
 func (svc *Service) Archive(ctx context.Context, name string, dry bool) (Change, error) {
-	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Archive)
-	if err != nil || dry || !change.Task.Recursive {
-		return change, err
-	}
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	if err != nil {
-		return change, fmt.Errorf("read tasks: %w", err)
-	}
-	for _, part := range all {
-		if !cameWith(part, change.Task) {
-			continue
-		}
-		if _, err := svc.setEnabled(ctx, part.Name, false, lifecycle.Archive); err != nil {
-			return change, err
-		}
-	}
-	return change, nil
+	return svc.setEnabled(ctx, name, dry, lifecycle.Archive)
 }
 
-// cameWith reports whether the task part sends a nested subvolume of the share of t, to the same place and under no policy.
-func cameWith(part, t state.Task) bool {
-	hasSamePlace := part.Target == t.Target && part.TargetPool == t.TargetPool
-	return hasSamePlace && part.Policy == "" && part.Pool == t.Pool && slices.Contains(sharetree.NamesAround(part.Share), t.Share)
+// ArchiveAlone archives a task whose copy has become needless. Those of its followers may still be needed.
+func (svc *Service) ArchiveAlone(ctx context.Context, name string) error {
+	change, err := svc.modify(name, false, func(tx *state.Tx, t *state.Task) (bool, error) { return svc.command(tx, t, lifecycle.Archive) })
+	if err != nil {
+		return err
+	}
+	return svc.noteSwitch(ctx, change)
 }
 
 // checkNotReplaced returns an error if another task has taken the place of the archived task t.

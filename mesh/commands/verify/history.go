@@ -148,7 +148,8 @@ func checkBins(r inventory.Replica, bins []receive.Bin, damaged map[btrfs.UUID]b
 	if len(paths) == 0 {
 		return nil
 	}
-	return problem.Errorf(problem.CodeReplicaDamaged, "some deleted files of %s cannot be read. Its snapshots are intact.", phrase.Replica(r.Address)).
+	return problem.Errorf(problem.CodeReplicaDamaged, "some deleted files of %s cannot be read. Its snapshots are intact.",
+		phrase.Replica(r.Address)).
 		Fact("%s", strings.Join(paths[:min(len(paths), maxDifferences)], ", "))
 }
 

@@ -84,6 +84,7 @@ type DeletedReplica struct {
 	Plan      *Plan     `json:"plan,omitempty"`
 	// LeftOutElsewhere names patterns of the remaining copies, if each of those may lack files that this one has.
 	LeftOutElsewhere string `json:"left_out_elsewhere,omitempty"`
+	HasDeletedFiles  bool   `json:"has_deleted_files,omitempty"` // that none of its snapshots has
 
 	History *HistoryChange `json:"history,omitempty"`
 }

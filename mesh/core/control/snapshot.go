@@ -131,4 +131,5 @@ type SnapshotChange struct {
 	PinnedIn  []string      `json:"pinned_in,omitempty"` // the places that get the pin with their next run, as APPLIANCE:POOL
 
 	History *HistoryChange `json:"history,omitempty"` // of a deletion
+	Place   string         `json:"place,omitempty"`   // of a deletion in one of the share's own disks or vaults, as APPLIANCE:POOL
 }

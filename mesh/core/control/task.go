@@ -181,6 +181,9 @@ type CancelTask struct {
 	Task string `json:"-" query:"task"`
 }
 
+// IsRecursive reports whether the task includes the nested subvolumes.
+func (r AddTask) IsRecursive() bool { return r.Recursive == nil || *r.Recursive }
+
 // TaskChange is the response to a change of a task. It holds the updated task and its active run, if any.
 type TaskChange struct {
 	Task      *Task  `json:"task,omitempty"`
@@ -193,7 +196,7 @@ type TaskChange struct {
 	Base      string `json:"base,omitempty"` // another tool's snapshot that a new task uses as its first parent
 	// Resumed is set if an added task continues a stopped one, as after a failback.
 	Resumed bool `json:"resumed,omitempty"`
-	// Nested lists the tasks of nested subvolumes that a new relay includes.
+	// Nested lists the tasks of nested subvolumes that were added or changed with Task.
 	Nested []Task `json:"nested,omitempty"`
 	// Placed lists the copies that policies add, because a new task names its target for the first time.
 	Placed []Placement `json:"placed,omitempty"`

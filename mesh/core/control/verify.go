@@ -45,9 +45,9 @@ type Verification struct {
 	Compared  string `json:"compared,omitempty"`  // snapshot whose contents match the source
 	ReadBytes int64  `json:"read_bytes,omitzero"` // from all snapshots
 	Tested    string `json:"tested,omitempty"`    // older snapshot that was restored and read instead
-	// Spoilt lists older snapshots that changed after they were received, or whose damage a repair has accepted.
-	Spoilt []Condition `json:"spoilt,omitempty"`
-	Repair Repair      `json:"repair,omitzero"` // zero if nothing was repaired
+	// Altered lists older snapshots that changed after they were received, or whose damage a repair has accepted.
+	Altered []Condition `json:"spoilt,omitempty"`
+	Repair  Repair      `json:"repair,omitzero"` // zero if nothing was repaired
 	// Nested lists the replicas of nested subvolumes that were included.
 	Nested []NestedVerification `json:"nested,omitempty"`
 }

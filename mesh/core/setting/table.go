@@ -100,7 +100,8 @@ var All = []Setting{{
 	check: checkWhenFull,
 	Inputs: []Input{{
 		Name: "when-full", Read: readWhenFull, Text: func(s task.Settings) string { return string(cmp.Or(s.WhenFull, autoWhenFull)) },
-		usage: "what a run does if it does not fit; `MODE` is stop, thin (delete the oldest snapshots there) or auto (thin only the default history)",
+		usage: "what a run does if it does not fit; `MODE` is stop, thin (delete the oldest snapshots there) " +
+			"or auto (thin only the default history)",
 		Label: "When the place is full",
 		Help:  "stop makes no new restore points; thin deletes the oldest until the new one fits; auto thins only the default history.",
 	}},

@@ -78,7 +78,8 @@ func (p *Pool) Removables(ctx context.Context, replica receive.Replica) ([]Dispe
 
 // BinPrecedes reports whether all files in a bin were deleted before a snapshot of its replica.
 func BinPrecedes(bin receive.Bin, replica receive.Replica, snapshot receive.Received) bool {
-	isNewest := slices.IndexFunc(replica.Snapshots, func(s receive.Received) bool { return s.UUID == snapshot.UUID }) == len(replica.Snapshots)-1
+	position := slices.IndexFunc(replica.Snapshots, func(s receive.Received) bool { return s.UUID == snapshot.UUID })
+	isNewest := position == len(replica.Snapshots)-1
 	return isNewest || !bin.End().After(snapshot.Received)
 }
 

@@ -163,8 +163,8 @@ func (svc *Service) Task(t state.Task) Task {
 	entry := Task{
 		Name: t.Name, Kind: lifecycle.KindOf(t), Phase: lifecycle.PhaseOf(t), Settings: t.Settings, Policy: t.Policy, OfPlace: t.OfPlace,
 		Share: ShareID{svc.Me, t.ShareUUID}, ShareName: t.Share, Pool: t.Pool, PoolName: t.PoolName,
-		Recursive: t.Recursive,
-		Target:    t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()), InodeFlags: btrfs.InodeFlags(t.InodeFlags),
+		Scope:  t.Scope,
+		Target: t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()), InodeFlags: btrfs.InodeFlags(t.InodeFlags),
 		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0,
 	}
 	if entry.CommittedAt.IsZero() { // a record from before the field existed

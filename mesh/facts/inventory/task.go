@@ -75,7 +75,7 @@ type Task struct {
 
 	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had; a member before 2.0.0 warns of them
 
-	Recursive bool `json:"recursive,omitempty"` // see state.Task
+	Scope task.Scope `json:"scope,omitempty"`
 
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share

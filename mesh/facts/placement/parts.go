@@ -9,27 +9,46 @@ import (
 	"btrmesh/state/task"
 )
 
-// includeParts gives the parts of a share the copies that its recursive tasks make of it.
+// includeParts gives the parts of a share the tasks that its own tasks bring.
 func (r *reconciler) includeParts() {
+	local := map[btrfs.UUID][]Task{}
+	for _, t := range r.World.Local {
+		local[t.Share] = append(local[t.Share], t)
+	}
 	models := map[btrfs.UUID][]Task{} // by share, the stored tasks whose settings its parts get
 	for _, s := range r.Shares {
+		existing := slices.Concat(r.tasks[s.UUID], local[s.UUID])
 		for _, outer := range models[s.Parent] {
-			isSent := slices.ContainsFunc(r.tasks[s.UUID], func(t Task) bool { return t.place() == outer.place() })
-			if isSent || !r.mayInclude(s, outer) {
-				continue
+			hasTask := slices.ContainsFunc(existing, func(t Task) bool { return t.place() == outer.place() })
+			if !hasTask && r.mayInclude(s, outer) {
+				r.include(s, outer)
+				models[s.UUID] = append(models[s.UUID], outer)
 			}
-			added := Task{Share: s.UUID, Target: outer.Target, TargetPool: outer.TargetPool, Phase: task.Active}
-			r.tasks[s.UUID] = append(r.tasks[s.UUID], added)
-			r.Changes = append(r.Changes, Change{Action: Add, Task: added, Like: outer.Name, Reason: HoldsParent})
-			models[s.UUID] = append(models[s.UUID], outer)
 		}
-		for _, t := range r.tasks[s.UUID] {
-			holder := r.holders[t.Target]
-			if t.Recursive && t.Policy == "" && t.Phase == task.Active && holder.Online && !holder.Draining {
+		for _, t := range existing {
+			if r.bringsParts(t) {
 				models[s.UUID] = append(models[s.UUID], t)
 			}
 		}
 	}
+}
+
+func (r *reconciler) bringsParts(t Task) bool {
+	holder := r.holders[t.Target]
+	canReceive := t.Target.IsZero() || (holder.Online && !holder.Draining)
+	return t.Scope != task.Alone && t.Policy == "" && t.Phase == task.Active && canReceive
+}
+
+func (r *reconciler) include(part Share, outer Task) {
+	added := Task{Share: part.UUID, Target: outer.Target, TargetPool: outer.TargetPool, Phase: task.Active}
+	change := Change{Action: Add, Task: added, Like: outer.Name, Reason: HoldsParent}
+	if outer.Target.IsZero() {
+		r.Result.Local = append(r.Result.Local, change)
+		return
+	}
+	r.tasks[part.UUID] = append(r.tasks[part.UUID], added)
+	r.Changes = append(r.Changes, change)
+	r.Parts = append(r.Parts, part)
 }
 
 // mayInclude reports whether a part can go where outer sends the share around it, and the owner has not decided against that.

@@ -20,6 +20,7 @@ type World struct {
 	Pools  []LocalPool
 	// MovedAway lists the shares that were handed over and then deleted.
 	MovedAway []btrfs.UUID
+	Local     []Task   // the tasks without a target, including archived ones
 	Holders   []Holder // all members, including the source
 
 	// ConnectedFor is how long at least half of the other members have been online.
@@ -107,7 +108,7 @@ type Task struct {
 	Target, Replaces certs.ID
 	TargetPool       string
 	Phase            task.Phase
-	Recursive        bool          // see state.Task
+	Scope            task.Scope
 	Stored           bool          // its first copy was committed
 	Confirmed        bool          // the target reports an intact, current copy
 	MayBeAway        time.Duration // for how long its place may be off
@@ -238,6 +239,8 @@ func (r SkipReason) IsDeliberate() bool { return r >= Excluded }
 type Result struct {
 	Demands []Demand
 	Changes []Change
+	Local   []Change // add tasks without a target
+	Parts   []Share  // those that Changes give a task outside any goal
 	Goals   []Goal
 	Skipped []Skipped
 

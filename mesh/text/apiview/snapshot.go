@@ -148,11 +148,11 @@ func Verification(r verify.Result) *control.Verification {
 		})
 	}
 	for _, name := range r.Damaged {
-		shown.Spoilt = append(shown.Spoilt, Condition(warncode.ReplicaSnapshotSpoilt, phrase.Of(name), nil,
+		shown.Altered = append(shown.Altered, Condition(warncode.ReplicaSnapshotAltered, phrase.Of(name), nil,
 			"the older snapshot %s keeps its unreadable files, and restores avoid it. The newest is intact.", phrase.Snapshot(name)))
 	}
 	for _, s := range r.Modified {
-		shown.Spoilt = append(shown.Spoilt, Condition(warncode.ReplicaSnapshotSpoilt, phrase.Of(s.Name),
+		shown.Altered = append(shown.Altered, Condition(warncode.ReplicaSnapshotAltered, phrase.Of(s.Name),
 			hint.List{hint.Shell("sudo btrfs subvolume delete %s", s.Path).Intro("when you no longer need it")},
 			"the older snapshot %s changed after it was received: %s. The newest is intact.", phrase.Snapshot(s.Name), s.Problem))
 	}

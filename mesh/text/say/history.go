@@ -112,7 +112,8 @@ func (s Style) settingSentences(c control.SettingsChange, isLocalOnly bool) (sen
 		case one.Name == setting.KeepThere:
 			sentences = append(sentences, "History: "+historyChange(c)+".")
 			if deletedFilesLast(c.After) < deletedFilesLast(c.Before) {
-				sentences = append(sentences, "Deleted files go with that history, instead of lasting "+quantity.InWords(deletedFilesLast(c.Before))+".")
+				lasted := quantity.InWords(deletedFilesLast(c.Before))
+				sentences = append(sentences, "Deleted files go with that history, instead of lasting "+lasted+".")
 			}
 			mayThinMore = true
 		case one.Name == setting.KeepHere && isLocalOnly:

@@ -95,6 +95,14 @@ func Omissions(shares []control.Protection, place func(string) string) (sentence
 // OnlyBackupOfIgnored warns that the deletion of a replica leaves only filtered copies, or returns "".
 func OnlyBackupOfIgnored(r control.DeletedReplica) string { return onlyBackupOf(r.LeftOutElsewhere) }
 
+// ReplicaContents says what a deleted replica had. noun is the word for a snapshot.
+func ReplicaContents(r control.DeletedReplica, noun string) string {
+	if r.HasDeletedFiles {
+		return quantity.Count(r.Snapshots, noun) + " and the deleted files that it keeps"
+	}
+	return quantity.Count(r.Snapshots, noun)
+}
+
 func onlyBackupOf(rules string) string {
 	return Prefixed("some files may have no other backup, because the other copies leave out ", rules)
 }

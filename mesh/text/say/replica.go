@@ -14,7 +14,7 @@ func (s Style) Verified(o control.Operation) phrase.Text {
 	if v.Tested != "" {
 		return phrase.Sprintf("snapshot %s can be restored, and all of its files are readable", phrase.Snapshot(v.Tested))
 	}
-	text := fmt.Sprintf("%d of %d snapshots: read-only, UUIDs as recorded", v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))
+	text := fmt.Sprintf("%d of %d snapshots: read-only, UUIDs as recorded", v.Snapshots, v.Snapshots+int64(len(v.Altered)))
 	if v.Compared != "" {
 		text += fmt.Sprintf("; tree of %s equals the source (%s read in %s)", v.Compared, s.Units.Size(v.ReadBytes),
 			quantity.Duration(o.EndedAt.Sub(o.StartedAt)))
@@ -55,7 +55,7 @@ func (s Style) VerifiedCopy(c control.VerifiedCopy, place string) phrase.Text {
 	}
 	if v.Compared == "" {
 		return phrase.Sprintf("%s: %d of %d snapshots are as they were received; their files were not read.",
-			subject, v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))
+			subject, v.Snapshots, v.Snapshots+int64(len(v.Altered)))
 	}
 	return phrase.Sprintf("%s: snapshot %s equals the source (%s read).", subject, phrase.Snapshot(v.Compared), s.Units.Size(v.ReadBytes))
 }

@@ -1,0 +1,34 @@
+package lifecycle
+
+import (
+	"slices"
+
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/seq"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// TasksInside returns those of all that send a part of the share of t to the same place, under no policy.
+func TasksInside(t state.Task, all []state.Task) []state.Task {
+	return seq.Filter(all, func(other state.Task) bool { return other.Policy == "" && isInside(other, t) })
+}
+
+// PartsFollowing returns the tasks that follow t, including archived ones. A task that the owner has changed leads those inside it.
+func PartsFollowing(t state.Task, all []state.Task) []state.Task {
+	if t.Scope == task.Alone {
+		return nil
+	}
+	inside := TasksInside(t, all)
+	leaders := seq.Filter(inside, func(other state.Task) bool { return other.Scope != task.AsPart })
+	return seq.Filter(inside, func(part state.Task) bool {
+		leads := func(leader state.Task) bool {
+			return isInside(part, leader) && (leader.Phase != task.Archived || part.Phase == task.Archived)
+		}
+		return part.Scope == task.AsPart && !slices.ContainsFunc(leaders, leads)
+	})
+}
+
+func isInside(part, outer state.Task) bool {
+	return part.Pool == outer.Pool && part.Place() == outer.Place() && slices.Contains(nesting.Parents(part.Share), outer.Share)
+}
