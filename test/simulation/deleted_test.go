@@ -47,7 +47,7 @@ func TestOwnerSimulation_DeletedFiles(t *testing.T) {
 				}
 				d.check()
 				for days := 2 + d.random.IntN(28); days > 0; days-- {
-					c.Advance(day)
+					c.Skip(day)
 					d.sync()
 				}
 				d.check()
@@ -174,7 +174,7 @@ func (d *desk) outage() {
 		d.remove()
 	}
 	for range 1 + d.random.IntN(5) {
-		d.Cluster.Advance(day)
+		d.Cluster.Skip(day)
 	}
 	d.holder.Start()
 	time.Sleep(time.Minute)

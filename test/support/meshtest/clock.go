@@ -24,8 +24,17 @@ func (f *Cluster) Now() time.Time { return time.Now().Add(time.Duration(f.skippe
 //
 // Use [time.Sleep] instead to wait for a timeout or for several runs, or to count what happens meanwhile.
 func (f *Cluster) Advance(d time.Duration) {
+	if isLong := testtier.Choose(false, true); isLong {
+		time.Sleep(d)
+		return
+	}
+	f.Skip(d)
+}
+
+// Skip is like Advance, but steps the clocks in every tier. It is for tests that cover months.
+func (f *Cluster) Skip(d time.Duration) {
 	const settling = 95 * time.Second // the schedules notice the step, and the members exchange their reports
-	awake := testtier.Choose(min(d, settling), d)
+	awake := min(d, settling)
 	f.skipped.Add(int64(d - awake))
 	time.Sleep(awake)
 }
