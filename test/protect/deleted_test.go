@@ -34,7 +34,7 @@ func (p *fillingPlace) liveBriefly(share, name, content string) {
 
 func (p *fillingPlace) passDays(days int) {
 	for range days {
-		p.a.Cluster.Advance(24 * time.Hour)
+		p.a.Cluster.Skip(24 * time.Hour)
 		p.change()
 	}
 }

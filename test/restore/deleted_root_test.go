@@ -103,7 +103,8 @@ func BenchmarkTemporaryFiles(b *testing.B) {
 	const runsPerDay = 288
 	for _, place := range []string{"nas-b", "usb"} {
 		b.Run(place, func(b *testing.B) {
-			current, previous := startTemporary(b, lab.Program(b), place), startTemporary(b, lab.PreviousRelease().Binary(b), place)
+			source, current := startTemporary(b, lab.Program(b), place)
+			_, previous := startTemporary(b, lab.PreviousRelease().Binary(b), place)
 			var used, usedBefore time.Duration
 			for b.Loop() {
 				for range runsPerDay {
@@ -113,12 +114,16 @@ func BenchmarkTemporaryFiles(b *testing.B) {
 			}
 			lab.CompareCPU(b, used, usedBefore)
 			b.ReportMetric(float64(used.Milliseconds())/float64(b.N*runsPerDay), "CPU-ms/run")
+			start := time.Now()
+			source.Must("restore", "photos/tmp/40-1")
+			b.ReportMetric(float64(time.Since(start).Milliseconds()), "ms/restore")
 		})
 	}
 }
 
-// startTemporary returns a function that replaces the temporary files, copies them, and returns the CPU time of the daemons.
-func startTemporary(b *testing.B, program, place string) func() time.Duration {
+// startTemporary returns the source, and a function that replaces the temporary files, copies them, and returns the CPU time
+// of the daemons. The files of run N are tmp/N-1 to tmp/N-5.
+func startTemporary(b *testing.B, program, place string) (*lab.Appliance, func() time.Duration) {
 	b.Helper()
 	nodes := lab.NewMeshOf(b, program, 2).Nodes
 	a := nodes[0]
@@ -142,5 +147,5 @@ func startTemporary(b *testing.B, program, place string) func() time.Duration {
 	for range 30 { // from then on, each run deletes a snapshot
 		run()
 	}
-	return run
+	return a, run
 }
