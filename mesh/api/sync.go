@@ -84,6 +84,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		}
 	}
 
+	began := a.Now()
 	var ended []tasks.Syncing
 	if req.DryRun {
 		ended, err = a.svc.Tasks.PlanSync(enabled)
@@ -126,6 +127,9 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 			return err
 		}
 		mentions = append(a.mentionMassChanges(scope), mentions...)
+		for _, thinned := range a.svc.Warnings.ThinnedPlaces(assessed, began) {
+			mentions = append(mentions, thinned.Text.String())
+		}
 		if len(mentions) > 0 {
 			result.Warnings = append(result.Warnings, mentions...)
 			result.Next = append(result.Next, hint.Status.AsRoot())

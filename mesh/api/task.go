@@ -116,7 +116,7 @@ func (a *API) showChange(c tasks.Change, dryRun *control.Plan) control.TaskChang
 	if len(names) > 0 {
 		dryRun.Facts = append(dryRun.Facts, control.Fact{Name: "nested", Text: phrase.Sprintf("the same for %s", btrfs.Some(names))})
 	}
-	return control.TaskChange{Plan: dryRun}
+	return control.TaskChange{Plan: dryRun, Nested: parts}
 }
 
 // EnableTask enables a task.

@@ -148,7 +148,7 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 }
 
 func nestedTasksText(nested []string) phrase.Text {
-	return phrase.Sprintf("each nested subvolume gets such a task too: %s", btrfs.Some(nested))
+	return phrase.Sprintf("each nested subvolume without a task gets one like it, and adds to the size: %s", btrfs.Some(nested))
 }
 
 // foreignBase names another tool's snapshot that serves as the first parent, if any.

@@ -134,6 +134,10 @@ func (s *Server) archiveTask(r *http.Request) (*form.Form, error) {
 		names = []string{t.Name}
 		intro = "The task stops and is hidden. Its history, restore points and copy are kept. Enable it to bring it back."
 	}
+	would, err := s.API.ArchiveTask(r.Context(), control.TaskRequest{Task: names[0], Dry: dryRun})
+	if err == nil && len(would.Nested) > 0 { // the submission reports an error
+		intro += " The tasks of its nested subvolumes stop too."
+	}
 	return &form.Form{
 		Title: "Archive " + strings.Join(names, " and ") + "?", Button: "Archive", Intro: []phrase.Text{phrase.Of(intro)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {

@@ -163,7 +163,9 @@ func TestFullPlace_SendsOneAlertForItsThinning(t *testing.T) {
 		m.A.MustProtect(control.SetPolicy{Set: task.Patch{KeepAtLeast: new("last=1")}})
 		for range 2 {
 			p.replaceVideo("photos/raw", 1)
-			m.A.WantSynced()
+			if said := fmt.Sprint(m.A.WantSynced().Warnings); !strings.Contains(said, "it gave up old snapshots") {
+				m.A.T.Errorf("sync warns of %s", said)
+			}
 			time.Sleep(10 * time.Minute)
 		}
 		m.WantAlerts(time.Minute, "nas-a note "+warncode.PlaceThinned)

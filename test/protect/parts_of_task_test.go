@@ -75,6 +75,9 @@ func TestTask_PartsFollowCommandsUntilTheOwnerChangesThem(t *testing.T) {
 		}
 		meshtest.DisableTask(a, outer)
 		wantEnabled(a)
+		if said := fmt.Sprintf("%+v", a.Overview()); strings.Contains(said, "task enable "+raw) || !strings.Contains(said, "task enable "+outer) {
+			a.T.Errorf("status does not suggest the outer task alone: %s", said)
+		}
 
 		preview, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: outer, DryRun: true})
 		if err != nil || !strings.Contains(fmt.Sprint(preview.Plan.Facts), raw) {

@@ -93,7 +93,6 @@ func TestSpace_HintForAFullTargetMakesTheRunFit(t *testing.T) {
 	})
 	hint, _, _ = strings.Cut("snapshot delete "+hint, "  #")
 	b.Must(append(strings.Fields(hint), "--yes")...)
-	b.SettledFree()
 	a.Run("task", "run", "photos-nas-b", "--wait") // it may join a retry that was refused before the deletion
 	a.Must("task", "run", "photos-nas-b", "--wait")
 	lab.MustRun(t, "cmp", filepath.Join(photos, "video"), filepath.Join(b.Newest("nas-a", "photos"), "video"))

@@ -113,10 +113,13 @@ func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 	return strings.TrimPrefix(directives+d.String(), "\n"), d.err
 }
 
-// includesAllParts reports whether t brings the tasks of its parts, and the owner has archived none of those.
+// includesAllParts reports whether t brings the tasks of its parts, and the owner has left no part out by archiving its task.
 func includesAllParts(t state.Task, all []state.Task) bool {
-	isArchived := func(part state.Task) bool { return part.Phase == task.Archived }
-	return t.Scope != task.Alone && !slices.ContainsFunc(lifecycle.TasksInside(t, all), isArchived)
+	isSent := map[string]bool{}
+	for _, part := range lifecycle.TasksInside(t, all) {
+		isSent[part.Share] = isSent[part.Share] || part.Phase != task.Archived
+	}
+	return t.Scope != task.Alone && !slices.Contains(slices.Collect(maps.Values(isSent)), false)
 }
 
 // impliedTasks returns the names of the tasks that the table of another one brings back.

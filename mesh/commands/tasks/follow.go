@@ -147,7 +147,11 @@ func (svc *Service) adoptFollower(ctx context.Context, follower state.Task, nt n
 	})
 	change.Task.Name = name
 	added := Added{Task: change.Task, TargetPool: nt.remote}
-	if follower.LastCommitted != "" && !lifecycle.KeepsAll(change.Task.KeepTarget, follower.KeepTarget) {
+	if follower.LastCommitted == "" {
+		return added, err
+	}
+	added.First.Kind = state.Incremental
+	if !lifecycle.KeepsAll(change.Task.KeepTarget, follower.KeepTarget) {
 		added.Shortens = follower.KeepTarget
 	}
 	return added, err

@@ -9,6 +9,8 @@ import (
 	"btrmesh/mesh/core/copystate"
 	"btrmesh/mesh/facts/health"
 	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/state/task"
 )
 
 // ForCause returns the steps that follow from the first copy of p with a cause that another member can end, or nil.
@@ -50,7 +52,20 @@ func (a Adviser) ForPaused(p health.Protection) hint.List {
 			return a.allOn(source.ID, hint.PolicyEnable.For(policy.Name))
 		}
 	}
-	return a.allOn(source.ID, hint.TaskEnable.For(t.Name))
+	return a.allOn(source.ID, hint.TaskEnable.For(leaderOf(t, p.Node).Name))
+}
+
+// leaderOf returns the disabled task that a task of a part follows, or else the task itself.
+func leaderOf(t inventory.Task, part *sharetree.Share) inventory.Task {
+	if t.Scope != task.AsPart || part.Parent == nil {
+		return t
+	}
+	for _, outer := range part.Parent.TasksTo(t.Target) {
+		if outer.TargetPool == t.TargetPool && outer.Phase == task.Disabled {
+			return leaderOf(outer, part.Parent)
+		}
+	}
+	return t
 }
 
 // ForSilentSource returns the steps that bring back the shares of a member that is offline, or nil if no member that is online

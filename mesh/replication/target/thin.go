@@ -58,7 +58,7 @@ func (r *receiving) claimRoom(ctx context.Context) (done func(), err error) {
 			return done, err
 		}
 	}
-	if err := r.measure(ctx); err != nil {
+	if err := r.measureSettled(ctx, r.begin.EstimateBytes); err != nil {
 		return done, err
 	}
 	no := r.room.Refuse(r.begin.EstimateBytes)
@@ -75,16 +75,12 @@ func (r *receiving) claimRoom(ctx context.Context) (done func(), err error) {
 
 // makeRoom thins the replicas of the source if the run would not fit beside its other runs.
 func (r *receiving) makeRoom(ctx context.Context) (model.Unthinned, error) {
-	need := r.bytesToReceive()
-	if err := r.measure(ctx); err != nil || r.room.Refuse(need) == nil {
+	if err := r.measureSettled(ctx, r.bytesToReceive()); err != nil {
 		return "", err
 	}
-	if err := r.awaitFreed(ctx); err != nil { // earlier deletions may be enough, also those before a crash
-		return "", err
-	}
-	need = r.bytesToReceive()
-	if err := r.measure(ctx); err != nil || r.room.Refuse(need) == nil {
-		return "", err
+	need := r.bytesToReceive() // other runs may have ended meanwhile
+	if r.room.Refuse(need) == nil {
+		return "", nil
 	}
 	for {
 		obstacle, isFinal, err := r.thin(ctx, need)
@@ -99,6 +95,17 @@ func (r *receiving) makeRoom(ctx context.Context) (model.Unthinned, error) {
 			return "", err
 		}
 	}
+}
+
+// measureSettled is like measure. If the bytes do not fit, it first waits for the space of earlier deletions.
+func (r *receiving) measureSettled(ctx context.Context, bytes int64) error {
+	if err := r.measure(ctx); err != nil || r.room.Refuse(bytes) == nil {
+		return err
+	}
+	if err := r.awaitFreed(ctx); err != nil {
+		return err
+	}
+	return r.measure(ctx)
 }
 
 // bytesToReceive returns the size of this run and of the rest of the source's other runs into the pool, with headroom.

@@ -220,7 +220,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 	list = slices.Concat(list, svc.formerPlaces(me, inv), svc.exposedKeys(me, inv), svc.strandedParts(me, inv), svc.isolatedVolumes(me),
 		svc.withheldForKeys(me), svc.uncoveredFiles(me, inv), svc.placesOnSameDisk(me, inv, r.Shares),
 		failedRecoveryTests(r.RecoveryTests), unknownOwners, forgotten, failedHooks(me, r.Tasks), svc.unverifiedCopies(r.Shares),
-		svc.thinnedPlaces(r.Shares))
+		svc.ThinnedPlaces(r.Shares, time.Time{}))
 	unreadable, err := svc.unreadableFiles()
 	if err != nil {
 		return r, err

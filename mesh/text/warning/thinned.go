@@ -23,12 +23,13 @@ type thinnedPlace struct {
 	shares []string
 }
 
-// thinnedPlaces returns a notice for each place that has recently given up history of this appliance to make room.
-func (svc *Service) thinnedPlaces(shares []health.Protection) (list []control.Condition) {
+// ThinnedPlaces returns a notice for each place that has given up history of this appliance to make room, recently and not
+// before since.
+func (svc *Service) ThinnedPlaces(shares []health.Protection, since time.Time) (list []control.Condition) {
 	places := map[string]thinnedPlace{}
 	for _, p := range shares {
 		for _, c := range p.Copies {
-			if c.ID.Source == svc.Me && c.Thinned.IsRecent(svc.Now()) {
+			if c.ID.Source == svc.Me && c.Thinned.IsRecent(svc.Now()) && !c.Thinned.At.Before(since) {
 				name := svc.View.Place(c.Copy)
 				places[name] = thinnedPlace{c.Copy, places[name].lost.With(c.Thinned), append(places[name].shares, p.Name)}
 			}
