@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/core/setting"
 	"btrmesh/mesh/facts/effective"
 	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -116,7 +117,7 @@ func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 // includesAllParts reports whether t brings the tasks of its parts, and the owner has left no part out by archiving its task.
 func includesAllParts(t state.Task, all []state.Task) bool {
 	isSent := map[string]bool{}
-	for _, part := range lifecycle.TasksInside(t, all) {
+	for _, part := range sharetree.TasksInside(t, all) {
 		isSent[part.Share] = isSent[part.Share] || part.Phase != task.Archived
 	}
 	return t.Scope != task.Alone && !slices.Contains(slices.Collect(maps.Values(isSent)), false)
@@ -129,7 +130,7 @@ func impliedTasks(all []state.Task) map[string]bool {
 		if t.Phase == task.Archived || !includesAllParts(t, all) {
 			continue
 		}
-		for _, part := range lifecycle.PartsFollowing(t, all) {
+		for _, part := range sharetree.PartsFollowing(t, all) {
 			implied[part.Name] = true
 		}
 	}

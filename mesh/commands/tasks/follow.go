@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/commands/snapshots"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -72,7 +73,7 @@ func followersOf(tx *state.Tx, t state.Task) ([]state.Task, error) {
 	if t.RelaysParts {
 		return followers(t, all), nil
 	}
-	return seq.Filter(lifecycle.PartsFollowing(t, all), func(part state.Task) bool { return isArchived || part.Phase != task.Archived }), nil
+	return seq.Filter(sharetree.PartsFollowing(t, all), func(part state.Task) bool { return isArchived || part.Phase != task.Archived }), nil
 }
 
 // revisionBetween returns the revision that repeats the owner's change of a task.

@@ -1,9 +1,8 @@
-package lifecycle
+package sharetree
 
 import (
 	"slices"
 
-	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/seq"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -30,5 +29,5 @@ func PartsFollowing(t state.Task, all []state.Task) []state.Task {
 }
 
 func isInside(part, outer state.Task) bool {
-	return part.Pool == outer.Pool && part.Place() == outer.Place() && slices.Contains(nesting.Parents(part.Share), outer.Share)
+	return part.Pool == outer.Pool && part.Place() == outer.Place() && slices.Contains(NamesAround(part.Share), outer.Share)
 }
