@@ -135,6 +135,15 @@ func (d *Dir) Size(ctx context.Context, h Handle) (size int64, err error) {
 func (d *Dir) List(ctx context.Context, kind Kind, visit func(Info) error) error {
 	var visitErr error
 	err := d.with(ctx, func(root *os.Root) error {
+		if known, isGiven := ctx.Value(knownSizesKey{}).(KnownSizes); isGiven {
+			files, err := listKnowing(root, kind, known)
+			for _, file := range files {
+				if visitErr = visit(file); visitErr != nil {
+					return visitErr
+				}
+			}
+			return err
+		}
 		return walkKind(ctx, root, kind, func(name string, info fs.FileInfo) error {
 			h := Handle{Kind: kind, Name: info.Name()}
 			if kind == Config {

@@ -3,6 +3,7 @@ package backend_test
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -104,4 +105,22 @@ func TestDir_StrangeFiles(t *testing.T) {
 		t.Errorf("a FIFO gave %v", err)
 	}
 	must(t, dir.List(t.Context(), backend.Index, func(backend.Info) error { return fs.ErrExist }))
+}
+
+func TestDir_ListExaminesOnlyUnknownFiles(t *testing.T) {
+	dir, path := prepare(t)
+	known, unknown := strings.Repeat("a", 64), strings.Repeat("b", 64)
+	for _, name := range []string{known, unknown, backend.TemporaryName(unknown)} {
+		must(t, os.WriteFile(filepath.Join(path, "index", name), []byte("four"), 0o600))
+	}
+	must(t, os.Mkdir(filepath.Join(path, "index", "folder"), 0o700))
+	ctx := backend.WithKnownSizes(t.Context(), func(name string) (int64, bool) { return 7, name == known })
+	got := map[string]int64{}
+	must(t, dir.List(ctx, backend.Index, func(file backend.Info) error {
+		got[file.Name] = file.Size
+		return nil
+	}))
+	if want := map[string]int64{known: 7, unknown: 4}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

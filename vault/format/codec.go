@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -30,6 +31,7 @@ type Codec struct {
 type encoder struct {
 	zstd    *zstd.Encoder
 	scratch []byte
+	isSpare bool
 }
 
 // NewCodec returns a codec for a master key.
@@ -157,21 +159,36 @@ func (c *Codec) decompress(frame, dst []byte) ([]byte, error) {
 	return plaintext, nil
 }
 
+// spareEncoder keeps one encoder between sessions. Setting up a new one takes longer than all the compression of a small run.
+var (
+	spareEncoder = make(chan *encoder, 1)
+	hasSpare     atomic.Bool
+)
+
 func (c *Codec) encoder() (*encoder, error) {
 	if e, found := c.encoders.Get().(*encoder); found {
 		return e, nil
+	}
+	select {
+	case e := <-spareEncoder:
+		return e, nil
+	default:
 	}
 	// The MAC and the hash make a checksum redundant.
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(encoderWindow))
 	if err != nil {
 		return nil, fmt.Errorf("set up compression: %w", err)
 	}
-	return &encoder{zstd: z}, nil
+	return &encoder{zstd: z, isSpare: hasSpare.CompareAndSwap(false, true)}, nil
 }
 
 func (c *Codec) release(e *encoder) {
 	if cap(e.scratch) > maxScratch {
 		e.scratch = nil
+	}
+	if e.isSpare {
+		spareEncoder <- e
+		return
 	}
 	c.encoders.Put(e)
 }

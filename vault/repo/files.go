@@ -32,6 +32,12 @@ func (l listing) has(id format.ID) bool {
 	return found
 }
 
+func (l listing) sizeOf(name string) (size int64, found bool) {
+	id, err := format.ParseID(name)
+	size, found = l[id]
+	return size, found && err == nil
+}
+
 func handle(kind backend.Kind, id format.ID) backend.Handle {
 	return backend.Handle{Kind: kind, Name: id.String()}
 }

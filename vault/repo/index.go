@@ -121,9 +121,18 @@ func (x *index) rebuild(ctx context.Context, codec *format.Codec, damaged *view)
 	return x.synchronize(ctx, codec, true)
 }
 
+// listFiles lists the stored index files, of which each run adds some until the next prune. It needs the sizes only of those
+// that are to be read.
+func (x *index) listFiles(ctx context.Context, readsAll bool) (listing, error) {
+	if !readsAll {
+		ctx = backend.WithKnownSizes(ctx, x.current.files().sizeOf)
+	}
+	return list(ctx, x.store, backend.Index)
+}
+
 // synchronize publishes only a complete result, because concurrent sessions would take a gap for lost blobs.
 func (x *index) synchronize(ctx context.Context, codec *format.Codec, fromScratch bool) error {
-	stored, err := list(ctx, x.store, backend.Index)
+	stored, err := x.listFiles(ctx, fromScratch)
 	if err != nil {
 		return err
 	}

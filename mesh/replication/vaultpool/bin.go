@@ -14,8 +14,8 @@ import (
 	"btrmesh/vault/tree"
 )
 
-// binsPath is the directory of all bins in the repository's trees. A bin is a snapshot with the directories DATE/BATCH below
-// the name of its share. Adding a batch replaces that snapshot.
+// binsPath is the directory of all bins in the repository's trees. A bin is a snapshot with the directories HOUR/BATCH below
+// the name of its share. Adding a batch replaces that snapshot, and rewrites the directory of one hour.
 const binsPath = "/.btrmesh-deleted"
 
 func (f facts) isBin() bool { return !f.BinDay.IsZero() }
@@ -63,8 +63,12 @@ func (d disk) SaveDeleted(ctx context.Context, _ receive.Replica, batch receive.
 		}
 		return v.commitBin(ctx, w, batch.Last.Subject, batch.Day, root)
 	}
-	err := v.read(ctx, func(ctx context.Context, r *repo.Reader) error { return v.findRemoval(ctx, r, batch) })
-	if errors.Is(err, errHasRemoval) { // a full vault refuses to begin writing
+	mayHaveFiles := false
+	err := v.read(ctx, func(ctx context.Context, r *repo.Reader) (err error) {
+		mayHaveFiles, err = v.hasRemoval(ctx, r, batch)
+		return err
+	})
+	if err == nil && mayHaveFiles { // a full vault refuses to begin writing
 		err = v.write(ctx, save)
 	}
 	if IsDamage(err) {
@@ -74,23 +78,45 @@ func (d disk) SaveDeleted(ctx context.Context, _ receive.Replica, batch receive.
 	if err != nil || !replaces {
 		return err
 	}
-	return v.delete(ctx, batch.Into.UUID)
+	return v.deleteReplaced(ctx, batch.Into.UUID)
+}
+
+// deleteReplaced deletes a bin that a newer one includes. It does not first record its intent: after a crash, the bin is found again
+// and expires with the other.
+func (v *Vault) deleteReplaced(ctx context.Context, local btrfs.UUID) error {
+	s, isKnown := v.snapshot(local)
+	if !isKnown {
+		return nil
+	}
+	if err := v.dropSnapshot(s); err != nil {
+		return err
+	}
+	if err := v.use(ctx, func(r *repo.Repository) error { return r.Forget(ctx, s.files()...) }); err != nil {
+		s.Presence = deleting // for FinishDeletions
+		defer v.takeTurn()()
+		return errors.Join(err, v.putSnapshot(s))
+	}
+	return nil
 }
 
 var errHasRemoval = errors.New("the next snapshot lacks a path")
 
-// findRemoval returns errHasRemoval unless a batch is certainly empty.
-func (v *Vault) findRemoval(ctx context.Context, r *repo.Reader, batch receive.Batch) error {
+// hasRemoval reports false if a batch is certainly empty.
+func (v *Vault) hasRemoval(ctx context.Context, r *repo.Reader, batch receive.Batch) (bool, error) {
 	last, next, err := v.treesOf(ctx, r, batch)
 	if err != nil {
-		return err
+		return false, err
 	}
-	return next.EachDifference(ctx, last, ".", func(d tree.Difference) error {
+	err = next.EachDifference(ctx, last, ".", func(d tree.Difference) error {
 		if d.IsRemoved {
 			return errHasRemoval
 		}
 		return nil
 	})
+	if errors.Is(err, errHasRemoval) { // an error would end the session's round, and cost a second lock
+		return true, nil
+	}
+	return false, err
 }
 
 func (v *Vault) treesOf(ctx context.Context, r *repo.Reader, batch receive.Batch) (last, next *tree.Tree, err error) {
@@ -111,19 +137,19 @@ func (v *Vault) deletedIn(ctx context.Context, w *repo.Writer, batch receive.Bat
 
 // binWith stores the root of the batch's bin with the batch in it. It starts a new bin if that one is damaged.
 func (v *Vault) binWith(ctx context.Context, w *repo.Writer, batch receive.Batch, deleted tree.Node) (_ tree.Node, replaces bool, _ error) {
-	date := batch.Last.Taken.UTC().Format(time.DateOnly)
+	hour := batch.Last.Taken.UTC().Format("2006-01-02T15")
 	if !batch.Into.UUID.IsZero() {
 		bin, err := v.openTree(ctx, w.Reader, batch.Into.UUID)
 		var root tree.Node
 		if err == nil {
-			root, err = bin.With(ctx, w, deleted, date)
+			root, err = bin.With(ctx, w, deleted, hour)
 		}
 		if !IsDamage(err) {
 			return root, err == nil, err
 		}
 	}
 	var empty *tree.Tree
-	root, err := empty.With(ctx, w, deleted, date)
+	root, err := empty.With(ctx, w, deleted, hour)
 	return root, false, err
 }
 
