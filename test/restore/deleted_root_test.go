@@ -101,6 +101,8 @@ func TestSnapshotDelete_NamesMovedFilesThatLoseTheirOnlyBackup(t *testing.T) {
 // gains and loses five files with each run. Each day has a bin of its own, so a month costs 30 such days.
 func BenchmarkTemporaryFiles(b *testing.B) {
 	const runsPerDay = 288
+	// Without a journal, ext4 is slow to create files for five seconds after a deletion. Runs at their real pace never meet that.
+	b.Setenv("TMPDIR", lab.MountExt4(b, "30G"))
 	for _, place := range []string{"nas-b", "usb"} {
 		b.Run(place, func(b *testing.B) {
 			source, current := startTemporary(b, lab.Program(b), place)

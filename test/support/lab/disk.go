@@ -65,13 +65,13 @@ func (d *Disk) resize(bytes int64) {
 }
 
 // MountPoint creates an empty mount point below the directory on, which plays the system disk.
-func MountPoint(t *testing.T, on string) string {
-	t.Helper()
+func MountPoint(tb testing.TB, on string) string {
+	tb.Helper()
 	path := filepath.Join(on, "mnt", "usb")
 	if err := os.MkdirAll(path, 0o755); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		for syscall.Unmount(path, syscall.MNT_DETACH) == nil { // mounts may be stacked
 		}
 	})
@@ -95,13 +95,13 @@ func (a *Appliance) SettledFree() int64 {
 }
 
 // MountExt4 returns the mount point of a new disk.
-func MountExt4(t *testing.T, size string) string {
-	t.Helper()
-	dir := t.TempDir()
+func MountExt4(tb testing.TB, size string) string {
+	tb.Helper()
+	dir := tb.TempDir()
 	image := filepath.Join(dir, "disk.img")
-	MustRun(t, "mkfs.ext4", "-q", "-m", "0", image, size)
-	at := MountPoint(t, dir)
-	MustRun(t, "mount", "-o", "loop", image, at)
+	MustRun(tb, "mkfs.ext4", "-q", "-m", "0", image, size)
+	at := MountPoint(tb, dir)
+	MustRun(tb, "mount", "-o", "loop", image, at)
 	return at
 }
 
