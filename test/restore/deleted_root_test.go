@@ -149,5 +149,8 @@ func startTemporary(b *testing.B, program, place string) (*lab.Appliance, func()
 	for range 30 { // from then on, each run deletes a snapshot
 		run()
 	}
+	if place == "usb" { // as after the daily check
+		a.Must("vault", "check", place)
+	}
 	return a, run
 }
