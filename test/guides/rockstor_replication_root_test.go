@@ -119,9 +119,16 @@ func TestRockstor_InheritedDamageIsRepairedPromptly(t *testing.T) {
 	r.run()
 	btrfstest.CorruptAt(t, r.B.Pool, filepath.Join(r.B.Pool.Path(), replicationSnapshot(rockstorReplica, 1), "video"), 0)
 	r.A.Must("protect", "photos", "--to", "nas-b")
-	r.A.Must("sync")
+	syncs := func() bool { // the copy does not count between the discovery of the damage and the end of its repair
+		_, stderr, code := r.A.Run("sync")
+		if code != 0 && !strings.Contains(stderr, "because it has unreadable or altered files") {
+			t.Fatalf("sync exits with %d:\n%s", code, stderr)
+		}
+		return code == 0
+	}
+	syncs()
 	r.Write(r.A, "second")
-	r.A.Must("sync")
+	syncs()
 	if runs := r.A.Sends("photos-nas-b"); slices.ContainsFunc(runs, func(run control.Run) bool { return run.Kind == "full" }) {
 		t.Fatalf("the replica does not continue Rockstor's copy: %+v", runs)
 	}
@@ -130,6 +137,7 @@ func TestRockstor_InheritedDamageIsRepairedPromptly(t *testing.T) {
 		got, err := os.ReadFile(filepath.Join(r.B.Newest("nas-a", "photos"), "video"))
 		return err == nil && string(got) == want
 	})
+	r.A.Eventually(lab.Patience, "the copy counts again", syncs)
 }
 
 //test:full
