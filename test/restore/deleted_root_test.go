@@ -70,6 +70,7 @@ func TestDeletedFiles_ReturnFromAPoolAndAVault(t *testing.T) {
 	a.Must("restore", "photos")
 	f.Shell(`test "$(cat raw/part renamed/gone | xargs)" = 'part gone'; test -s brief/film`)
 
+	a.Must("sync") // the restore has started a run
 	lab.Restic(t, vault, key, nil, "check", "--read-data")
 	byRestic := t.TempDir()
 	lab.Restic(t, vault, key, nil, "restore", "latest", "--path", "/.btrmesh-deleted/photos", "--target", byRestic)
