@@ -28,7 +28,7 @@ func (w *Writer) Commit() error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(w.Close(), w.syncDir(live.dir))
+		return errors.Join(w.Close(), w.fidelity.syncDir(live.dir))
 	}
 	for _, m := range []merger{{checkOnly: true, savedAt: w.SavedAt, left: &w.Left}, {fidelity: w.fidelity}} {
 		if err := m.merge(staged, live, w.root.Path); err != nil {
@@ -41,22 +41,22 @@ func (w *Writer) Commit() error {
 	if _, err := live.apply(w.root, w.fidelity); err != nil { // removing the staging directory changed its time
 		return err
 	}
-	return w.syncTree(live.dir)
+	return w.fidelity.syncTree(live.dir)
 }
 
 // syncTree flushes the file system of a directory.
-func (w *Writer) syncTree(dir *os.File) error {
+func (f fidelity) syncTree(dir *os.File) error {
 	if err := unix.Syncfs(fd(dir)); err != nil {
 		return os.NewSyscallError("syncfs", err)
 	}
-	if w.fidelity == exact {
+	if f == exact {
 		return nil
 	}
-	return w.syncDir(dir) // FUSE does not pass syncfs on
+	return f.syncDir(dir) // FUSE does not pass syncfs on
 }
 
-func (w *Writer) syncDir(dir *os.File) error {
-	if err := dir.Sync(); !w.fidelity.tolerates(err) {
+func (f fidelity) syncDir(dir *os.File) error {
+	if err := dir.Sync(); !f.tolerates(err) {
 		return err
 	}
 	return nil

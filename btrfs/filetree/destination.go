@@ -24,6 +24,9 @@ type Destination struct {
 	// then the topmost of them.
 	MissingParents int
 	OtherMount     bool // the path leaves the mount of the base directory
+	// Host is the topmost directory on the path in which the entry can be staged, relative to the base directory. A rename
+	// crosses no subvolume or mount, and leaves no immutable directory.
+	Host string
 
 	// Subvolume makes a Writer create a new tree as a subvolume, if the destination is on btrfs.
 	Subvolume bool
@@ -62,10 +65,12 @@ func OpenDestination(base *os.File, path string) (*Destination, error) {
 }
 
 func (d *Destination) descend(names []string) error {
-	baseMount, err := mountID(d.node.dir)
+	base, err := statusOf(d.node.dir)
 	if err != nil {
 		return err
 	}
+	host := base
+	d.Host = "."
 	for i, name := range names {
 		d.node.name = name
 		remaining := len(names) - 1 - i
@@ -88,20 +93,34 @@ func (d *Destination) descend(names []string) error {
 		}
 		release(d.node.dir)
 		d.node = node{next, "."}
-		mount, err := mountID(next)
+		here, err := statusOf(next)
 		if err != nil {
 			return err
 		}
-		d.OtherMount = mount != baseMount
+		d.OtherMount = here.mount != base.mount
+		if host.isSealed || host.volume != here.volume {
+			host = here
+			d.Host = strings.Join(names[:i+1], "/")
+		}
 	}
 	d.Exists, d.IsDir = true, true
 	return nil
 }
 
-func mountID(dir *os.File) (uint64, error) {
+// volume identifies the directories between which a rename is possible.
+type volume struct{ mount, device uint64 }
+
+// dirStatus says where a directory is.
+type dirStatus struct {
+	volume
+	isSealed bool // no entry can be removed from it
+}
+
+func statusOf(dir *os.File) (dirStatus, error) {
 	var st unix.Statx_t
 	err := unix.Statx(fd(dir), "", unix.AT_EMPTY_PATH, unix.STATX_MNT_ID, &st)
-	return st.Mnt_id, err
+	isSealed := st.Attributes&(unix.STATX_ATTR_IMMUTABLE|unix.STATX_ATTR_APPEND) != 0
+	return dirStatus{volume{st.Mnt_id, unix.Mkdev(st.Dev_major, st.Dev_minor)}, isSealed}, err
 }
 
 // FileSystem describes the mount that a Destination is on.
@@ -158,6 +177,15 @@ func (d *Destination) MakeDir() error {
 		return &fs.PathError{Op: "set mode of", Path: d.node.name, Err: err}
 	}
 	return os.NewSyscallError("set times", unix.UtimesNanoAt(fd(d.node.dir), ".", []unix.Timespec{parent.Atim, parent.Mtim}, 0))
+}
+
+// HasSibling reports whether the directory of a destination that does not exist has, or may have, an entry of some name.
+func (d *Destination) HasSibling(name string) bool {
+	if d.MissingParents > 0 {
+		return false
+	}
+	_, err := node{d.node.dir, name}.stat()
+	return !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.ENAMETOOLONG)
 }
 
 // OpenDir opens a destination that is a directory.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -63,6 +64,12 @@ type Position struct {
 	Offset int64  `cbor:"2,keyasint,omitzero"` // end of its last chunk
 }
 
+// Remaining returns the paths of a sorted list that the sink may not have wholly received.
+func (p Position) Remaining(names []string) []string {
+	i, _ := slices.BinarySearchFunc(names, p.Path, Compare)
+	return names[i:]
+}
+
 // Send passes name and everything below it to sink, omitting the part before from.
 func (t *Tree) Send(ctx context.Context, name string, from Position, sink Sink) error {
 	n, err := t.find(name)
@@ -87,11 +94,31 @@ func (t *Tree) Send(ctx context.Context, name string, from Position, sink Sink) 
 	})
 }
 
+// SendEach passes the entries at some paths to sink, but not the contents of directories. Names of one inode become
+// separate files. The paths must be in the order of [Compare], and from is as for Send.
+func (t *Tree) SendEach(ctx context.Context, names []string, from Position, sink Sink) error {
+	return readahead.Run(ctx, readahead.ByPath(), func(ctx context.Context, queue *readahead.Queue[*os.File]) error {
+		s := sender{tree: t, queue: queue, sink: sink, from: from, readsFlags: t.hasOwnFlags()}
+		for _, name := range from.Remaining(names) {
+			n, err := t.find(name)
+			if err != nil {
+				return err
+			}
+			err = s.plan(ctx, Item{Path: name, node: n})
+			release(n.dir)
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 type sender struct {
 	tree       *Tree
 	queue      *readahead.Queue[*os.File]
 	from       Position
-	firstNames map[uint64]string // of the inodes that have several names
+	firstNames map[uint64]string // of the inodes that have several names; nil if no hard links are sent
 	readsFlags bool
 
 	// Only the jobs in queue use these.
@@ -113,7 +140,7 @@ func (s *sender) plan(ctx context.Context, item Item) error {
 		e.Flags |= flags
 	}
 	e.HardLink = s.firstNames[e.Stamp.Inode]
-	if e.Linked && e.HardLink == "" {
+	if e.Linked && e.HardLink == "" && s.firstNames != nil {
 		s.firstNames[e.Stamp.Inode] = e.Path
 	}
 	order := Compare(e.Path, s.from.Path)

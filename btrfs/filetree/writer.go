@@ -46,6 +46,8 @@ type Writer struct {
 	reused []ReusedFile
 
 	late []lateFlags // see Flagger
+
+	isBatched bool // a Batch flushes it
 }
 
 // openEntry is a directory or regular file that is being filled.
@@ -61,11 +63,18 @@ type openEntry struct {
 // NewWriter returns a writer that replaces dest if it existed when it was opened. The caller must
 // call Close.
 func NewWriter(dest *Destination) (*Writer, error) {
+	if err := sweepStaging(dest.node.dir); err != nil {
+		return nil, err
+	}
+	return newWriter(dest)
+}
+
+func newWriter(dest *Destination) (*Writer, error) {
 	system, err := dest.FileSystem()
 	if err != nil {
 		return nil, err
 	}
-	return &Writer{dest: dest, fidelity: system.fidelity, renamed: map[string]string{}}, sweepStaging(dest.node.dir)
+	return &Writer{dest: dest, fidelity: system.fidelity, renamed: map[string]string{}}, nil
 }
 
 // Entry implements Sink.
@@ -282,6 +291,9 @@ func (w *Writer) finishLast() (err error) {
 	if err != nil {
 		return err
 	}
+	if w.isBatched && len(w.open) == 0 { // the root exists
+		return nil
+	}
 	if err := w.deferFlags(last); err != nil {
 		return err
 	}
@@ -290,7 +302,7 @@ func (w *Writer) finishLast() (err error) {
 	}
 	// The tree must be durable before it replaces anything.
 	if last.IsDir() {
-		return w.syncTree(last.file)
+		return w.fidelity.syncTree(last.file)
 	}
 	return last.file.Sync()
 }

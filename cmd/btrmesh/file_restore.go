@@ -24,7 +24,7 @@ import (
 func (s *session) restorePath() error {
 	req := fileapi.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
-		Overwrite: s.has(flagOverwrite), Force: s.has(flagForce), Since: s.text(flagSinceTime), SkipMoved: s.has(flagSkipMoved),
+		Overwrite: s.has(flagOverwrite), Force: s.has(flagForce), Since: s.text(flagSinceTime), SkipMoved: new(s.has(flagSkipMoved)),
 		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), DryRun: s.dry.DryRun,
 	}
 	if req.To == "." || req.To == ".." {
@@ -82,11 +82,12 @@ func (s *session) fileRestoreLines(r fileapi.FileRestore) []string {
 	return slices.Concat(lines, earlierNote(r), restoreNotes(r))
 }
 
+// earlierNote says how a deleted folder differs from its last snapshot.
 func earlierNote(r fileapi.FileRestore) []string {
 	if r.EarlierPaths == 0 {
-		return nil
+		return movedLines(r)
 	}
-	return []string{detail("with", say.EarlierPaths(r))}
+	return append([]string{detail("with", say.EarlierPaths(r))}, movedLines(r)...)
 }
 
 func restoreNotes(r fileapi.FileRestore) (lines []string) {
@@ -123,9 +124,6 @@ func movedLines(r fileapi.FileRestore) []string {
 		return nil
 	}
 	lines := append([]string{"  " + say.PathsMoved(r) + ":"}, pathLines("    ", say.Moves(r), r.MovedPaths)...)
-	if !r.SkippedMoved {
-		lines = append(lines, detail("note", "--skip-moved leaves them out"))
-	}
 	return lines
 }
 

@@ -22,7 +22,7 @@ func restoreCommand() command {
 			flagOverwrite.define("replace existing files"),
 			flagForce.define("with --overwrite, replace a file even if it is open, cannot be saved first or is the newest version"),
 			flagSinceTime.define("in a folder, restore only the files that were deleted since `TIME`"),
-			flagSkipMoved.define("in a folder, leave out the files that were only moved or renamed"),
+			flagSkipMoved.defineTrue("in a folder, leave out the files that were only moved or renamed"),
 			flagAs.define("restore a whole share as the new share `NAME`"),
 			flagPool.define("`POOL` of that share, if there is a choice"),
 			flagTest.define("restore a whole share out of sight, read it and delete it"),
@@ -36,7 +36,7 @@ func restoreCommand() command {
 				"With --as or --test, PATH is a share or a replica, and the default is its newest intact snapshot in any place. " +
 				"To return a whole folder or share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
 			examples: []string{
-				"sudo btrmesh restore /tank/photos --since yesterday --skip-moved",
+				"sudo btrmesh restore /tank/photos --since yesterday",
 				"sudo btrmesh restore /tank/photos/2026",
 				"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
 				"sudo btrmesh restore photos --from /mnt/usb/vault --to rescued",
@@ -57,7 +57,10 @@ func runRestore(s *session) error {
 		}
 		return s.restorePath()
 	}
-	ofFiles := []namedFlag{flagTo, flagOverwrite, flagForce, flagSinceTime, flagSkipMoved}
+	ofFiles := []namedFlag{flagTo, flagOverwrite, flagForce, flagSinceTime}
+	if s.given(flagSkipMoved) {
+		ofFiles = append(ofFiles, flagSkipMoved)
+	}
 	if i := slices.IndexFunc(ofFiles, s.uses); i >= 0 {
 		return problem.Usage("--%s concerns single files, so it cannot be used with --as or --test.", ofFiles[i].name())
 	}

@@ -109,6 +109,6 @@ func (l *LocalBins) Stat(ctx context.Context, q StatQuery) (matches []Match, _ e
 // Read implements Bins.
 func (l *LocalBins) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error {
 	return l.each(ctx, []btrfs.UUID{q.Snapshot}, func(_ btrfs.UUID, tree *filetree.Tree) error {
-		return tree.Send(ctx, q.Path, q.From, sink)
+		return q.answer(ctx, tree, sink)
 	})
 }

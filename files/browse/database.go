@@ -140,13 +140,11 @@ func (s selection) storedFile(ctx context.Context, name string) (file selection,
 	if len(path.Base(name)) > maxNameBytes {
 		return selection{}, false
 	}
-	h := *s.history
-	h.path = name
-	found := h.stat(ctx, StatQuery{Path: name}, copiesOf(s.root.snapshot))
-	if len(found) == 0 || !found[0].Entry.IsRegular() {
+	file, exists = s.history.selectIn(ctx, s.root.snapshot, name, s.at)
+	if !exists || !file.root.Entry.IsRegular() {
 		return selection{}, false
 	}
-	return selection{history: &h, at: s.at, root: found[0], sources: sourcesOf(found[0], found)}, true
+	return file, true
 }
 
 // alsoRestores reports whether the batch of req restores another path from the same time.

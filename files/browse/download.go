@@ -7,7 +7,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
@@ -30,7 +29,7 @@ func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start 
 		}
 		mayBeOutdated := h.isIncomplete()
 		if req.At == "" {
-			if t, err = t.withEarlier(ctx, time.Time{}); err != nil {
+			if t, err = t.withEarlier(ctx, earlierQuery{}); err != nil {
 				return struct{}{}, err
 			}
 		}
@@ -89,7 +88,7 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 	}
 	warnings := slices.Clone(t.warnings)
 	empty := result.stubs
-	if err := t.archiveEarlier(ctx, nil, archive, empty); err != nil {
+	if err := t.earlier.entries[nil].archive(ctx, archive); err != nil {
 		return err
 	}
 	for _, p := range t.parts {
@@ -105,7 +104,7 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 			for stub := range inner.stubs {
 				empty[path.Join(p.Path, stub)] = true
 			}
-			if err := t.archiveEarlier(ctx, p, archive, empty); err != nil {
+			if err := t.earlier.entries[p].archive(ctx, archive); err != nil {
 				return err
 			}
 			warnings = append(warnings, p.warnings()...)
@@ -131,25 +130,4 @@ func (t tree) archive(ctx context.Context, w io.Writer) error {
 		}
 	}
 	return archive.Finish()
-}
-
-// archiveEarlier adds the earlier entries of a part or, for nil, of the outer share. It notes their placeholders in empty.
-func (t tree) archiveEarlier(ctx context.Context, p *part, archive *filetree.Archive, empty map[string]bool) error {
-	for _, e := range t.earlier.entries[p] {
-		sink := shiftedSink{archive, shift{here: e.at, there: "."}}
-		if e.isBare {
-			if err := sink.Entry(e.root.Entry); err != nil {
-				return err
-			}
-			continue
-		}
-		result, err := e.fetch(ctx, sink, ctx.Err, nil)
-		if err != nil {
-			return err
-		}
-		for stub := range result.stubs {
-			empty[path.Join(e.at, stub)] = true
-		}
-	}
-	return nil
 }

@@ -17,20 +17,18 @@ import (
 
 // earlier is the part of a deleted folder that its last snapshot lacks.
 type earlier struct {
-	entries  map[*part][]piece // in walk order; those of the outer share are under nil
-	count    int64             // of the paths, including the contents of directories
-	failures []string          // sentences about the paths that cannot be restored
-	isSought bool              // the folder was deleted, and no time was given
+	entries  map[*part]plan // those of the outer share are under nil
+	count    int64          // of the paths, including the contents of directories
+	moved    []sighting     // the entries of its last snapshot that are left out, because they have only moved
+	failures []string       // sentences about the paths that cannot be restored
+	isSought bool           // the folder was deleted, and no time was given
 }
 
-// piece is a file or tree that is added to a restored one.
-type piece struct {
-	selection
-	isBare bool // it is a directory whose contents are pieces of their own
+// earlierQuery selects the entries of a deleted folder.
+type earlierQuery struct {
+	since      time.Time // those that were gone before are left out; it may be zero
+	skipsMoved bool      // also those of its last snapshot that are elsewhere in the live share
 }
-
-// name returns the path of e in the outer share.
-func (e piece) name() string { return path.Join(e.at, e.history.path) }
 
 // isDeleted reports whether t is a folder or nested subvolume that its share no longer has.
 func (t tree) isDeleted(ctx context.Context) bool {
@@ -63,19 +61,19 @@ func (h *history) isPartDeleted(last *snapshot) bool {
 	return newest.ListsParts && !isListed
 }
 
-// withEarlier completes t if it is a deleted folder. It leaves out the entries that were gone before since, which may be zero.
-func (t tree) withEarlier(ctx context.Context, since time.Time) (tree, error) {
+// withEarlier completes t if it is a deleted folder.
+func (t tree) withEarlier(ctx context.Context, q earlierQuery) (tree, error) {
 	if !t.isDeleted(ctx) {
 		return t, nil
 	}
-	t.earlier = earlier{entries: map[*part][]piece{}, isSought: true}
-	t.addEarlierParts(ctx, since)
-	if err := t.addEarlierEntries(ctx, nil, t.selection, since); err != nil {
+	t.earlier = earlier{entries: map[*part]plan{}, isSought: true}
+	t.addEarlierParts(ctx, q.since)
+	if err := t.addEarlierEntries(ctx, nil, t.selection, q); err != nil {
 		return tree{}, err
 	}
 	for _, p := range t.parts {
 		if content, isFound := t.contents[p]; isFound {
-			if err := t.addEarlierEntries(ctx, p, content, since); err != nil {
+			if err := t.addEarlierEntries(ctx, p, content, earlierQuery{since: q.since}); err != nil {
 				return tree{}, err
 			}
 		}
@@ -135,176 +133,10 @@ func (t *tree) isReplaced(ctx context.Context, p *part) bool {
 
 // selectIn selects a path in one snapshot of h. at is the place of h's share in the outer one.
 func (h *history) selectIn(ctx context.Context, s *snapshot, name, at string) (_ selection, isReadable bool) {
-	sub := *h
-	sub.path = name
-	found := sub.stat(ctx, StatQuery{Path: name, Xattrs: true}, copiesOf(s))
+	sub := h.at(name)
+	found := sub.stat(ctx, StatQuery{Path: name}, copiesOf(s))
 	if len(found) == 0 {
 		return selection{}, false
 	}
-	return selection{history: &sub, at: at, root: found[0], sources: sourcesOf(found[0], found)}, true
-}
-
-// addEarlierEntries adds the entries that one subvolume of t has lost. p is nil for the outer share.
-func (t *tree) addEarlierEntries(ctx context.Context, p *part, last selection, since time.Time) error {
-	h, precursors := last.history, last.precursors(since)
-	if len(precursors) == 0 {
-		return nil
-	}
-	w := earlierWalk{
-		tree: t, part: p, last: last, since: since, snapshots: append([]*snapshot{last.root.snapshot}, precursors...),
-		covered: map[string]*snapshot{}, bare: map[string]piece{},
-	}
-	scope := h.scopeOf(ctx, Missing, last.root.snapshot, precursors...)
-	for c := h.cursorIn(scope, filetree.Range{Dir: h.path, Recursive: true}, w.snapshots...); ; c.advance() {
-		next, err := c.peek(ctx)
-		if next == nil {
-			return err
-		}
-		if err := w.visit(ctx, *next); err != nil {
-			return err
-		}
-	}
-}
-
-// earlierWalk visits the newest sighting of each path in a subvolume, in walk order.
-type earlierWalk struct {
-	*tree
-	part      *part
-	last      selection
-	since     time.Time
-	snapshots []*snapshot // newest first
-
-	closed  string               // nothing below this path is restored
-	covered map[string]*snapshot // the directories that come with their contents in that snapshot
-	bare    map[string]piece     // the directories that come with their first entry
-
-	moved, split map[string]bool // see findMoves; nil until an entry is missing
-}
-
-func (w *earlierWalk) visit(ctx context.Context, seen sighting) error {
-	name := seen.Entry.Path
-	if w.closed != "" && nesting.Contains(w.closed, name) {
-		return nil
-	}
-	w.closed = name // a directory that is restored opens again
-	isCovered := w.covered[path.Dir(name)] == seen.snapshot
-	if seen.snapshot == w.last.root.snapshot || isCovered {
-		w.open(seen)
-		if isCovered && seen.snapshot != w.last.root.snapshot {
-			w.earlier.count++
-		}
-		return nil
-	}
-	if err := w.findMoves(ctx); err != nil {
-		return err
-	}
-	if w.moved[name] || w.isInOtherPart(name) || w.last.history.wasGoneBefore(ctx, seen, w.since) {
-		return nil
-	}
-	content, isReadable := w.last.history.selectIn(ctx, seen.snapshot, name, w.last.at)
-	switch {
-	case isReadable && seen.Entry.IsDir() && w.isStaleRef(ctx, content):
-		return nil
-	case isReadable && seen.Entry.IsDir() && (w.split[name] || content.isDamaged()):
-		w.closed = ""
-		w.bare[name] = piece{content, true}
-		return nil
-	case !isReadable || content.isDamaged():
-		w.fail(name, "has no intact copy")
-		return nil
-	case w.isStaleRef(ctx, content), w.isStaleJournal(ctx, content):
-		return nil
-	case w.hasLaterJournal(ctx, content):
-		w.fail(name, "was left out, because its newer journal would corrupt it")
-		return nil
-	}
-	w.add(piece{selection: content})
-	w.open(seen)
-	return nil
-}
-
-// open notes that seen is restored with the contents that it has in its snapshot.
-func (w *earlierWalk) open(seen sighting) {
-	if !seen.Entry.IsDir() {
-		return
-	}
-	w.closed = ""
-	if seen.snapshot != w.last.root.snapshot {
-		w.covered[seen.Entry.Path] = seen.snapshot
-	}
-}
-
-// add appends an entry, after the directories that have waited for it.
-func (w *earlierWalk) add(e piece) {
-	dir := path.Dir(e.history.path)
-	if parent, isWaiting := w.bare[dir]; isWaiting {
-		delete(w.bare, dir)
-		w.add(parent)
-	}
-	w.earlier.entries[w.part] = append(w.earlier.entries[w.part], e)
-	w.earlier.count++
-}
-
-func (w *earlierWalk) fail(name, reason string) {
-	w.earlier.failures = append(w.earlier.failures, shell.EscapePath(path.Join(w.last.at, name))+" "+reason)
-}
-
-// findMoves sets moved to the missing paths that have only moved, and split to the directories above them.
-func (w *earlierWalk) findMoves(ctx context.Context) error {
-	if w.moved != nil {
-		return nil
-	}
-	h := w.last.history
-	q := deletedQuery{Dir: h.path, Recursive: true, limit: maxMovedPaths, findsMoves: true}
-	missing, err := h.deleted(ctx, w.snapshots, q)
-	if err != nil {
-		return err
-	}
-	w.moved = map[string]bool{}
-	w.split = map[string]bool{}
-	for _, s := range seq.Filter(missing, func(s sighting) bool { return s.movedTo != "" }) {
-		w.moved[s.Entry.Path] = true
-		for _, dir := range nesting.Parents(s.Entry.Path) {
-			w.split[dir] = true
-		}
-	}
-	return nil
-}
-
-// isInOtherPart reports whether a nested subvolume has taken the place of a path.
-func (w *earlierWalk) isInOtherPart(name string) bool {
-	return slices.ContainsFunc(w.parts, func(p *part) bool { return p != w.part && p.Path == path.Join(w.last.at, name) })
-}
-
-// isStaleRef is like refilling.checkGitRef.
-func (w *earlierWalk) isStaleRef(ctx context.Context, s selection) bool {
-	packed, isRef := packedRefsOf(s.history.path)
-	return isRef && w.hasChangedSince(ctx, packed, s)
-}
-
-// isStaleJournal is like that of refilling.
-func (w *earlierWalk) isStaleJournal(ctx context.Context, s selection) bool {
-	database, isJournal := databaseOf(s.history.path)
-	return isJournal && s.root.Entry.IsRegular() && w.hasChangedSince(ctx, database, s)
-}
-
-// hasLaterJournal reports whether the file s would become the database of a journal other than the one in its snapshot.
-func (w *earlierWalk) hasLaterJournal(ctx context.Context, s selection) bool {
-	return s.root.Entry.IsRegular() && slices.ContainsFunc(journalSuffixes, func(suffix string) bool {
-		journal := s.history.path + suffix
-		return suffix != indexSuffix && len(path.Base(journal)) <= maxNameBytes && w.hasChangedSince(ctx, journal, s)
-	})
-}
-
-// hasChangedSince reports whether a later snapshot than that of s has another version of a file.
-func (w *earlierWalk) hasChangedSince(ctx context.Context, name string, s selection) bool {
-	isNotOlder := func(at *holder, other *snapshot) bool {
-		return at.has(other) && other.age <= s.root.snapshot.age && slices.Contains(w.snapshots, other)
-	}
-	found := w.last.history.stat(ctx, StatQuery{Path: name}, isNotOlder)
-	if len(found) == 0 {
-		return false
-	}
-	newest, then := found[0], found[len(found)-1]
-	return then.snapshot != s.root.snapshot || lookOf(then.Match) != lookOf(newest.Match)
+	return sub.selectFrom(found[0], found, at), true
 }

@@ -99,7 +99,7 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 	output := &watchedSink{sink: sink, progress: progress}
 	filter := &damageFilter{
 		Validator: filetree.NewValidator(s.sources[0].Entry, output), stubs: map[string]bool{}, skipped: map[string]bool{},
-		refused: map[string]bool{}, root: s.history.path,
+		refused: map[string]bool{}, root: s.history.path, each: s.each,
 	}
 	filter.resuming, _ = sink.(resumingSink)
 	result := fetched{stubs: filter.stubs}
@@ -109,7 +109,7 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 		source := s.sources[turn%len(s.sources)]
 		from := filter.Position()
 		filter.marked, _ = s.history.damageOf(source)
-		query := ReadQuery{Snapshot: source.Snapshot, Path: s.history.path, From: from, Stubs: true}
+		query := ReadQuery{Snapshot: source.Snapshot, Path: s.history.path, From: from, Stubs: true, Each: s.each}
 		err := cmp.Or(source.holder.Store.Read(ctx, query, filter), filter.End())
 		reached := filter.Position()
 		if reached != from {
@@ -159,7 +159,7 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 // skipped returns the damage that a complete fetch met.
 func (s selection) skipped(filter *damageFilter) Skipped {
 	result := Skipped{Files: s.escape(slices.Sorted(maps.Keys(filter.skipped)))}
-	if !s.isDamaged() {
+	if s.each != nil || !s.isDamaged() {
 		return result
 	}
 	// A mark can also name what reading does not show, such as a lost file or a wrong owner.
@@ -176,6 +176,7 @@ func (s selection) skipped(filter *damageFilter) Skipped {
 type damageFilter struct {
 	*filetree.Validator
 	root    string
+	each    []string // see selection
 	marked  []string // in the copy that is being read
 	refused map[string]bool
 	skipped map[string]bool
@@ -189,6 +190,9 @@ func (f *damageFilter) Entry(e filetree.Entry) error {
 		f.skipped[e.Path] = true
 		return nil
 	}
+	if f.each != nil && e.Path != f.next() {
+		return fmt.Errorf("%w: %.200q was not requested", filetree.ErrInvalid, e.Path)
+	}
 	if err := f.Validator.Entry(e); err != nil {
 		return err
 	}
@@ -197,6 +201,24 @@ func (f *damageFilter) Entry(e filetree.Entry) error {
 		return errHaveData
 	}
 	return nil
+}
+
+// next returns the first path in each that has not arrived, or "".
+func (f *damageFilter) next() string {
+	last := f.Position()
+	for _, name := range last.Remaining(f.each) {
+		if name != last.Path {
+			return name
+		}
+	}
+	return ""
+}
+
+func (f *damageFilter) End() error {
+	if missing := f.next(); missing != "" {
+		return fmt.Errorf("%w: %.200q was not sent", filetree.ErrInvalid, missing)
+	}
+	return f.Validator.End()
 }
 
 func (f *damageFilter) Data(c filetree.Chunk) error {

@@ -158,11 +158,6 @@ func statIn(ctx context.Context, tree *filetree.Tree, origin btrfs.UUID, q StatQ
 	return m, err
 }
 
-// sender is the tree of a snapshot in a pool or a vault.
-type sender interface {
-	Send(ctx context.Context, name string, from filetree.Position, sink filetree.Sink) error
-}
-
 func digest(ctx context.Context, tree sender, path string) ([sha256.Size]byte, error) {
 	hash := sha256.New()
 	content := filetree.NewContent(interruptible{hash, ctx.Err})
@@ -189,7 +184,7 @@ func (i interruptible) Write(p []byte) (int, error) {
 // Read implements Store.
 func (l *Local) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error {
 	tracked := &trackingSink{Sink: sink, path: q.From.Path}
-	err := l.withTree(q.Snapshot, func(tree *filetree.Tree) error { return tree.Send(ctx, q.Path, q.From, tracked) })
+	err := l.withTree(q.Snapshot, func(tree *filetree.Tree) error { return q.answer(ctx, tree, tracked) })
 	if errors.Is(err, filetree.ErrUnreadable) && l.Unreadable != nil {
 		l.Unreadable(ctx, q.Snapshot, tracked.path)
 	}

@@ -3,7 +3,6 @@ package browse
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"path"
 	"slices"
 	"sync"
@@ -32,12 +31,13 @@ var (
 	errRejected     = errors.New("the rollback of a folder has rejected it")
 )
 
-// refilling restores the missing entries of a directory that exists. Each appears at once and replaces nothing,
-// so repeating an interrupted restore completes it.
+// refilling restores the missing entries of a directory that exists. Each file appears at once and replaces nothing,
+// so repeating an interrupted restore completes it. It writes them in batches, unless an entry needs its own history.
 type refilling struct {
 	*restoring // of the directory itself, which is never run
 	req        fileapi.RestoreFile
 	spelling   *spelling // of the destination
+	boundaries []string  // see boundariesOf
 
 	save func() error // keeps the state before the first change
 
@@ -53,11 +53,16 @@ type refilling struct {
 	failures  []string
 	hints     hint.List // for the databases among the failures
 	hasDamage bool      // a failure is due to unreadable data
+
+	pending pending
+	created map[string]bool  // the directories that batches have added
+	waiting map[string]found // the missing directories among split, which come with their first entry
 }
 
 // restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
 // given, those of all snapshots that no rollback has rejected.
-func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile) error {
+func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile) (err error) {
+	defer func() { err = r.finishFlags(err) }()
 	dir, err := r.dest.OpenDir()
 	if err != nil {
 		return err
@@ -71,6 +76,9 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	f.moved = map[string]string{}
 	f.split = map[string]bool{}
 	f.counted = map[string]bool{}
+	f.created = map[string]bool{}
+	f.waiting = map[string]found{}
+	f.pending = newPending()
 	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
 	h := r.history
 	snapshots := h.currentSince(r.status.SinceAt, h.finishedSnapshots())
@@ -86,6 +94,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	deleted := seq.Filter(parts, func(p *part) bool {
 		return p.State == nesting.Found && req.To == "" && !h.hasEntryFor(p) && h.newPathOf(p) == ""
 	})
+	f.boundaries = r.boundariesOf(parts)
 	for _, rejected := range []bool{false, true} {
 		if err := f.visitAll(ctx, h, ".", f.filter(h, snapshots, rejected)); err != nil {
 			return err
@@ -94,6 +103,9 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 			if err := f.visitPart(ctx, p, rejected); err != nil {
 				return err
 			}
+		}
+		if err := f.flush(ctx); err != nil {
+			return err
 		}
 	}
 	for _, p := range seq.Filter(deleted, h.hasDirectoryFor) {
@@ -126,7 +138,7 @@ func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error
 	if len(own) == 0 {
 		return nil
 	}
-	if to := f.noteMovedPart(p); to != "" && f.req.SkipMoved {
+	if to := f.noteMovedPart(p); to != "" && f.req.SkipsMoved() {
 		return f.visitMovedPart(ctx, p, to, own)
 	}
 	roots := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(own[0]))
@@ -134,10 +146,10 @@ func (f *refilling) visitPart(ctx context.Context, p *part, rejected bool) error
 		f.failures = append(f.failures, "no copy of the nested subvolume "+shell.EscapePath(p.Path)+" can be read.")
 		return nil
 	}
-	if err := f.refillParentsOf(p); err != nil {
+	if err := f.refillParentsOf(ctx, p); err != nil {
 		return err
 	}
-	if err := f.visit(ctx, p.history, p.Path, roots[0]); err != nil {
+	if err := f.visit(ctx, found{sighting: roots[0], history: p.history, name: p.Path}); err != nil {
 		return err
 	}
 	return f.visitAll(ctx, p.history, p.Path, own)
@@ -157,12 +169,13 @@ func (f *refilling) visitAll(ctx context.Context, h *history, at string, snapsho
 		live := &snapshot{}
 		scope = h.scopeOf(ctx, Missing, live, snapshots...)
 	}
+	walk := f.newWalk(h, at, snapshots)
 	for c := h.cursorIn(scope, filetree.Range{Dir: h.path, Recursive: true}, snapshots...); ; c.advance() {
 		next, err := c.peek(ctx)
 		if next == nil {
 			return err
 		}
-		if err := f.visit(ctx, h, path.Join(at, next.Entry.Path), *next); err != nil {
+		if err := f.visit(ctx, found{*next, h, path.Join(at, next.Entry.Path), walk}); err != nil {
 			return err
 		}
 	}
@@ -174,8 +187,16 @@ func (f *refilling) writesIntoLive(h *history, at string) bool {
 	return outer.isOriginalPlace(f.dest) && h.share.Dir == path.Join(outer.share.Dir, at)
 }
 
-// visit restores a path of the share if it is missing. seen belongs to h.
-func (f *refilling) visit(ctx context.Context, h *history, name string, seen sighting) error {
+// found is the newest sighting of a path that the destination may lack.
+type found struct {
+	sighting
+	history *history
+	name    string // in the outer share
+	walk    *walk  // nil if it must be restored by itself
+}
+
+// visit restores a path of the share if it is missing.
+func (f *refilling) visit(ctx context.Context, e found) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -184,9 +205,12 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 			return err
 		}
 	}
-	rel, _ := filetree.Rel(f.history.path, name)
+	rel := f.relative(e.name)
 	if slices.Contains(f.browser.Pools, shell.UnescapePath(f.dest.name)) && nesting.Contains(btrfs.DirName, rel) {
 		return nil // no snapshot of a pool's top has it, unless its holder lies
+	}
+	if _, isPending := f.pending.byName[e.name]; isPending {
+		return nil
 	}
 	dest, err := f.spelling.open(rel)
 	if errors.Is(err, filetree.ErrSymlink) || errors.Is(err, syscall.ENOTDIR) {
@@ -197,83 +221,54 @@ func (f *refilling) visit(ctx context.Context, h *history, name string, seen sig
 	}
 	defer dest.Close()
 	switch {
-	case dest.Exists && seen.Entry.IsDir() && !dest.IsDir:
-		f.warn(phrase.Sprintf("%s is no longer a directory, so its former contents were not restored", shell.EscapePath(rel)))
+	case !f.isWanted(ctx, e, dest):
 		return nil
-	case dest.Exists, f.passed[name] != nil, f.skipsAsMoved(name):
+	case f.split[e.name] && e.Entry.IsDir():
+		f.waiting[e.name] = e
 		return nil
-	case dest.MissingParents > 0 && !f.split[path.Dir(name)]: // a missing parent stands for its contents
-		return nil
-	case h.wasGoneBefore(ctx, seen, f.status.SinceAt):
-		return nil
-	case f.passesOver(h, seen.snapshot):
-		f.passed[name] = seen.snapshot
-		f.rejected.Add(filetree.OnePath(rel))
-		return nil
+	case f.fitsBatch(e, dest):
+		return f.plan(ctx, e, dest)
+	case len(f.pending.plan) > 0: // it may need them, and may change the destination
+		if err := f.flush(ctx); err != nil {
+			return err
+		}
+		return f.visit(ctx, e)
+	}
+	return f.refill(ctx, e, dest)
+}
+
+// relative returns the place in the destination for a path of the share.
+func (f *refilling) relative(name string) string {
+	rel, _ := filetree.Rel(f.history.path, name)
+	return rel
+}
+
+// isWanted reports whether an entry is missing, and is not left out.
+func (f *refilling) isWanted(ctx context.Context, e found, dest *filetree.Destination) bool {
+	dir := path.Dir(e.name)
+	hasParent := dest.MissingParents == 0 || f.split[dir] || f.pending.byName[dir].isDir
+	switch {
+	case dest.Exists && e.Entry.IsDir() && !dest.IsDir:
+		f.warn(phrase.Sprintf("%s is no longer a directory, so its former contents were not restored", shell.EscapePath(f.relative(e.name))))
+	case dest.Exists, f.passed[e.name] != nil, f.skipsAsMoved(e.name):
+	case !hasParent: // that stands for its contents
+	case e.history.wasGoneBefore(ctx, e.sighting, f.status.SinceAt):
+	case f.split[e.name] && e.Entry.IsDir():
+		return true
+	case f.passesOver(e.history, e.snapshot):
+		f.passed[e.name] = e.snapshot
+		f.rejected.Add(filetree.OnePath(f.relative(e.name)))
 	case dest.OtherMount && !f.browser.Root:
 		f.warn("paths in other mounts were not restored; only root may write there")
-		return nil
+	default:
+		return true
 	}
-	return f.refill(ctx, h, name, seen, dest)
+	return false
 }
 
-// refill restores a missing path of the share, and records the outcome.
-func (f *refilling) refill(ctx context.Context, h *history, name string, seen sighting, dest *filetree.Destination) error {
-	rel, _ := filetree.Rel(f.history.path, name)
-	stored := f.spelling.stored(rel)
-	entry := destination{Destination: dest, name: path.Join(f.dest.name, shell.EscapePath(stored))}
-	err := f.restoreEntry(ctx, name, seen, entry)
-	switch {
-	case errors.Is(err, fs.ErrExist): // someone has just created it
-		return nil
-	case errors.Is(err, errRejected):
-		f.passed[name] = seen.snapshot
-		f.rejected.Add(filetree.OnePath(rel))
-		return nil
-	case errors.Is(err, errStaleRef):
-		f.passed[name] = seen.snapshot
-		f.refs.Add(filetree.OnePath(rel))
-		return nil
-	case errors.Is(err, errStaleJournal):
-		f.passed[name] = seen.snapshot
-		f.journals.Add(filetree.OnePath(rel))
-		return nil
-	case errors.Is(err, filetree.ErrCannotStore) && !seen.Entry.IsRegular() && !seen.Entry.IsDir():
-		f.passed[name] = seen.snapshot
-		f.lost.Add(filetree.Losses{Omitted: filetree.OnePath(name)})
-		return nil
-	case errors.Is(err, filetree.ErrCannotStore) && f.spelling.substitute(rel):
-		return f.visit(ctx, h, name, seen)
-	case errors.Is(err, filetree.ErrCannotStore):
-		f.passed[name] = seen.snapshot
-		f.failures = append(f.failures, shell.EscapePath(rel)+": "+filetree.ErrCannotStore.Error()+".")
-		return nil
-	case isAboutOneEntry(err):
-		f.passed[name] = seen.snapshot
-		failure := problem.AsError(err)
-		f.failures = append(f.failures, failure.Msg.String())
-		if failure.Code == problem.CodeFileExists && len(f.hints) < maxNamedPaths {
-			f.hints = append(f.hints, failure.Hints...)
-		}
-		f.hasDamage = f.hasDamage || failure.Code == problem.CodeFileUnreadable || failure.Code == problem.CodeSnapshotDamaged
-		return nil
-	case err != nil:
-		return entry.explain(err)
-	}
-	if base := path.Base(stored); base != path.Base(rel) {
-		f.lost.Add(filetree.Losses{Renamed: filetree.OnePath(path.Join(path.Dir(name), base))})
-	}
-	f.noteRestored(name, stored, seen.snapshot, h.missedAt(ctx, seen.Entry.Path, seen.snapshot))
-	return nil
-}
-
-// isAboutOneEntry reports whether other entries may still be restored after err.
-func isAboutOneEntry(err error) bool {
-	e, ok := errors.AsType[*problem.Error](err)
-	return ok && slices.Contains([]string{
-		problem.CodeFileUnreadable, problem.CodeSnapshotDamaged, problem.CodePartMissing, problem.CodeFileNotFound,
-		problem.CodeSnapshotNotFound, problem.CodeFileExists,
-	}, e.Code)
+// noteFound adds a restored entry to the result.
+func (f *refilling) noteFound(ctx context.Context, e found) {
+	f.noteRestored(e.name, f.spelling.stored(f.relative(e.name)), e.snapshot, e.history.missedAt(ctx, e.Entry.Path, e.snapshot))
 }
 
 func (f *refilling) noteRestored(name, rel string, seen *snapshot, gone time.Time) {
@@ -291,70 +286,6 @@ func (f *refilling) noteRestored(name, rel string, seen *snapshot, gone time.Tim
 	if len(f.status.Missing) < maxNamedPaths {
 		f.status.Missing = append(f.status.Missing, shell.EscapePath(rel))
 	}
-}
-
-// selectEntry chooses a file or tree in the snapshot in which it was seen or, if no time was given, in the
-// newest intact one.
-func (f *refilling) selectEntry(ctx context.Context, name string, seen *snapshot) (tree, error) {
-	places := f.browser.placesOf(f.history.share, name, !f.history.share.isReplica())
-	h := newHistory(f.history.library, places[0].share, places[0].path)
-	h.span(ctx, places)
-	at := ""
-	if f.req.At != "" {
-		at = seen.name
-	}
-	return h.selectTree(ctx, at, f.accept)
-}
-
-func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting, dest destination) error {
-	t, err := f.selectEntry(ctx, name, seen.snapshot)
-	if err != nil {
-		return err
-	}
-	if f.passesOver(t.history, t.root.snapshot) {
-		return errRejected
-	}
-	if err := f.checkGitRef(ctx, name, t); err != nil {
-		return err
-	}
-	if err := f.checkJournalsOf(ctx, name, t, dest); err != nil {
-		return err
-	}
-	switch isStale, err := f.isStaleJournal(ctx, name, t); {
-	case err != nil:
-		return err
-	case isStale:
-		return errStaleJournal
-	case f.req.DryRun:
-		return nil
-	}
-	if err := f.save(); err != nil {
-		return err
-	}
-	one := restoring{
-		tree: t, browser: f.browser, accept: f.accept, dest: dest, stubs: map[string]bool{}, finished: f.finished,
-		reported: f.reported, room: f.room,
-	}
-	one.send = func(progress fileapi.FileRestore) error {
-		if time.Since(f.reported) < progressInterval {
-			return nil
-		}
-		shown := f.status
-		shown.Entries = progress.Entries
-		shown.DoneBytes = progress.DoneBytes
-		f.reported = time.Now()
-		return f.send(shown)
-	}
-	if err := one.run(ctx); err != nil {
-		return err
-	}
-	f.finished = one.finished
-	f.lost.Add(one.lost)
-	f.skipped.Add(one.skipped)
-	for _, warning := range slices.Concat(t.warnings, one.status.Warnings) {
-		f.warn(warning)
-	}
-	return nil
 }
 
 func (f *refilling) warnLeftOut(paths filetree.Paths, noun, reason string) {

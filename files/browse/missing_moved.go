@@ -7,13 +7,15 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/hint"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
 
 // noteMoves names the missing entries of some snapshots of h that have only moved, and prepares to leave them out if that is
 // requested. at is the place of h's share in the outer one.
 func (f *refilling) noteMoves(ctx context.Context, h *history, at string, snapshots []*snapshot) error {
-	if !f.wantsMoves() || !f.writesIntoLive(h, at) || f.passesOver(h, snapshots[0]) {
+	if !f.writesIntoLive(h, at) || f.passesOver(h, snapshots[0]) {
 		return nil
 	}
 	q := deletedQuery{Dir: h.path, Recursive: true, limit: maxMovedPaths, findsMoves: true}
@@ -35,22 +37,38 @@ func (f *refilling) noteMove(from, to string) {
 		return
 	}
 	f.moved[from] = to
-	for dir := path.Dir(from); dir != "." && f.req.SkipMoved; dir = path.Dir(dir) {
+	for dir := path.Dir(from); dir != "." && f.req.SkipsMoved(); dir = path.Dir(dir) {
 		f.split[dir] = true
 	}
-	f.status.MovedPaths++
-	f.status.SkippedMoved = f.req.SkipMoved
-	if len(f.status.Moved) < maxNamedPaths {
-		rel, _ := filetree.Rel(f.history.path, from)
-		absolute := path.Join(f.history.share.Dir, to)
-		f.status.Moved = append(f.status.Moved, fileapi.MovedPath{Path: shell.EscapePath(rel), MovedTo: shell.EscapePath(absolute)})
+	f.reportMove(from, to, f.req.SkipsMoved())
+}
+
+// reportMove adds a move to the result.
+func (r *restoring) reportMove(from, to string, isSkipped bool) {
+	r.status.MovedPaths++
+	r.status.SkippedMoved = isSkipped
+	if len(r.status.Moved) < maxNamedPaths {
+		rel, _ := filetree.Rel(r.history.path, from)
+		absolute := path.Join(r.history.share.Dir, to)
+		r.status.Moved = append(r.status.Moved, fileapi.MovedPath{Path: shell.EscapePath(rel), MovedTo: shell.EscapePath(absolute)})
 	}
+}
+
+// checkNotMoved fails if t is a folder that has lost nothing, because all its files are elsewhere.
+func (t tree) checkNotMoved() error {
+	if len(t.earlier.moved) == 0 || len(t.earlier.entries[nil]) > 0 || len(t.earlier.failures) > 0 || len(t.contents) > 0 {
+		return nil
+	}
+	first := t.earlier.moved[0]
+	return problem.Errorf(problem.CodeFileExists, "the files of %s have only moved, so nothing was restored.", t.history.subject()).
+		Fact("%s is now %s", shell.EscapePath(first.Entry.Path), shell.EscapePath(path.Join(t.history.share.Dir, first.movedTo))).
+		Hint(hint.Again("--skip-moved=false", "").Remark("to have them in both places"))
 }
 
 // noteMovedPart is like noteMoves for a nested subvolume as a whole. It returns its present path if it has moved.
 func (f *refilling) noteMovedPart(p *part) string {
 	to := f.history.newPathOf(p)
-	if to == "" || !f.wantsMoves() || !f.history.isOriginalPlace(f.dest) {
+	if to == "" || !f.history.isOriginalPlace(f.dest) {
 		return ""
 	}
 	f.noteMove(p.Path, to)
@@ -65,8 +83,6 @@ func (f *refilling) visitMovedPart(ctx context.Context, p *part, to string, snap
 	return f.visitAll(ctx, p.history, to, snapshots)
 }
 
-func (f *refilling) wantsMoves() bool { return f.req.SkipMoved || f.req.Since != "" }
-
 // newPathOf returns the path of a part that has moved within the live share, or else "".
 func (h *history) newPathOf(p *part) string {
 	if p.history == nil || h.share.Dir == "" || p.history.share.Dir == "" {
@@ -79,7 +95,5 @@ func (h *history) newPathOf(p *part) string {
 	return now
 }
 
-// skipsAsMoved reports whether a missing path is left out, or is a directory whose entries are restored one by one.
-func (f *refilling) skipsAsMoved(name string) bool {
-	return f.req.SkipMoved && (f.moved[name] != "" || f.split[name])
-}
+// skipsAsMoved reports whether a missing path is left out.
+func (f *refilling) skipsAsMoved(name string) bool { return f.req.SkipsMoved() && f.moved[name] != "" }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"btrmesh/files/fileapi"
+	"btrmesh/internal/problem"
 )
 
 const movedFiles = `mkdir -p album/day2 album/empty inbox kept; cd album; for n in a b day2/c; do head -c 9000 /dev/urandom >$n; done
@@ -106,7 +107,7 @@ func (l *scopeLab) wantNoContentLost() {
 		}
 	}
 	before := l.fatesIn(0)
-	l.mustRestore(fileapi.RestoreFile{Path: "photos", SkipMoved: true})
+	l.mustRestore(fileapi.RestoreFile{Path: "photos"})
 	present := l.shell(l.share, sums)
 	for name, sum := range wanted {
 		if !strings.Contains(present, sum) {
@@ -121,16 +122,44 @@ func (l *scopeLab) wantNoContentLost() {
 	}
 }
 
-func TestRestore_SinceNamesMovedFilesAndRestoresThem(t *testing.T) {
+func TestRestore_MovedFilesStaySingle(t *testing.T) {
+	for name, c := range map[string]struct {
+		script string
+		req    fileapi.RestoreFile
+		want   string
+	}{
+		"missing files":  {"rm inbox/x", fileapi.RestoreFile{}, "link x z zero"},
+		"since":          {"rm inbox/x", fileapi.RestoreFile{Since: "latest"}, "link x z zero"},
+		"at a time":      {"rm inbox/x", fileapi.RestoreFile{At: "latest"}, "link x z zero"},
+		"deleted folder": {"rm -r inbox", fileapi.RestoreFile{}, "link x z zero"},
+		"both places":    {"rm inbox/x", fileapi.RestoreFile{SkipMoved: new(false)}, "link x y z zero"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newScopeLab(t)
+			l.shell(l.share, movedFiles)
+			l.replicate(l.source)
+			l.shell(l.share, "mv inbox/y kept; "+c.script)
+			c.req.Path = "photos/inbox"
+			result := l.mustRestore(c.req)
+			want := []fileapi.MovedPath{{Path: "y", MovedTo: l.share + "/kept/y"}}
+			if got := l.shell(l.share, "ls -A inbox"); got != c.want || !slices.Equal(result.Moved, want) {
+				t.Errorf("inbox has %s, want %s; result: %+v", got, c.want, result)
+			}
+		})
+	}
+}
+
+func TestRestore_RefusesRenamedFolder(t *testing.T) {
 	l := newScopeLab(t)
 	l.shell(l.share, movedFiles)
 	l.replicate(l.source)
-	l.shell(l.share, "mv inbox/y kept; rm inbox/x")
-	result := l.mustRestore(fileapi.RestoreFile{Path: "photos/inbox", Since: "latest"})
-	want := []fileapi.MovedPath{{Path: "y", MovedTo: l.share + "/kept/y"}}
-	if !slices.Equal(result.Moved, want) || result.SkippedMoved || !slices.Equal(result.Missing, []string{"x", "y"}) {
-		t.Errorf("result: %+v", result)
+	l.shell(l.share, "mv inbox post")
+	err := l.restore(t.Context(), fileapi.RestoreFile{Path: "photos/inbox"})
+	if got := l.shell(l.share, "ls -A"); err == nil || !strings.Contains(problem.AsError(err).Text(), "/post/") || got != "album kept post" {
+		t.Errorf("the share has %s, error %v", got, err)
 	}
+	l.mustRestore(fileapi.RestoreFile{Path: "photos/inbox", SkipMoved: new(false)})
+	l.shell(l.share, "diff -r inbox post")
 }
 
 func TestList_CallsNothingMovedInACopyOfTheShare(t *testing.T) {

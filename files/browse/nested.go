@@ -222,7 +222,7 @@ func (r *restoring) makeParentsOf(p *part, open opener) error {
 
 // refillParentsOf is like makeParentsOf for a restore of missing entries, after those of the outer share. A dry run
 // counts the part instead.
-func (f *refilling) refillParentsOf(p *part) error {
+func (f *refilling) refillParentsOf(ctx context.Context, p *part) error {
 	isPassed := slices.ContainsFunc(nesting.Parents(p.Path), func(dir string) bool { return f.passed[dir] != nil })
 	if isPassed || p.Tentative || !slices.Contains(f.parts, p) || f.passesOver(p.history, p.own[0]) {
 		return nil
@@ -242,6 +242,9 @@ func (f *refilling) refillParentsOf(p *part) error {
 	case f.req.DryRun:
 		f.noteRestored(p.Path, rel, p.own[0], p.history.supersededAt(p.own[0]))
 		return nil
+	}
+	if err := f.flush(ctx); err != nil {
+		return err
 	}
 	if err := f.save(); err != nil {
 		return err

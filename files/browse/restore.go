@@ -41,9 +41,6 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	if err != nil {
 		return err
 	}
-	if req.SkipMoved && req.Overwrite {
-		return problem.BadFlags("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
-	}
 	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
 		return h.suggestNamesake(ctx, err, req.At, func(subject string) hint.Hint { return h.restoreCommandFor(subject, req) })
@@ -71,7 +68,11 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 		return fail.FileExists(dest.name)
 	}
 	if req.At == "" && !missingOnly && !isDone {
-		if t, err = t.withEarlier(ctx, since); err != nil {
+		t, err = t.withEarlier(ctx, earlierQuery{since: since, skipsMoved: req.SkipsMoved() && h.isOriginalPlace(dest)})
+		if err != nil {
+			return err
+		}
+		if err := t.checkNotMoved(); err != nil {
 			return err
 		}
 	}
@@ -96,6 +97,9 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	r.status = fileapi.FileRestore{
 		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: overwrites,
 		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly, SinceAt: since, EarlierPaths: t.earlier.count,
+	}
+	for _, s := range t.earlier.moved {
+		r.reportMove(s.Entry.Path, s.movedTo, true)
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
 	r.warn(phrase.Of(FutureWarning(req.At, b.Now)))
@@ -210,13 +214,7 @@ func (r *restoring) warn(warning phrase.Text) {
 }
 
 func (r *restoring) run(ctx context.Context) (err error) {
-	defer func() {
-		lost, failure := r.flagger.Finish()
-		r.lost.Add(lost)
-		if err == nil {
-			err = failure
-		}
-	}()
+	defer func() { err = r.finishFlags(err) }()
 	if r.canRecreate() {
 		return r.recreate(ctx)
 	}
@@ -226,6 +224,13 @@ func (r *restoring) run(ctx context.Context) (err error) {
 		}
 	}
 	return r.runResuming(ctx, r.write)
+}
+
+// finishFlags sets the remaining inode flags, even after a failure. It returns that, or else its own.
+func (r *restoring) finishFlags(failure error) error {
+	lost, err := r.flagger.Finish()
+	r.lost.Add(lost)
+	return cmp.Or(failure, err)
 }
 
 func (r *restoring) write(ctx context.Context) (err error) {
@@ -276,7 +281,7 @@ func (r *restoring) commit(w *filetree.Writer, kept *filetree.Kept) error {
 	return r.flagger.Add(w)
 }
 
-// stage writes one subvolume's files without committing them, and returns the holders that supplied them.
+// stage writes one subvolume's files without committing them, and returns the holders that supplied them. kept may be nil.
 func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Writer, kept *filetree.Kept) ([]*holder, error) {
 	if content.sources[0].holder.Remote && r.room.exceeded == nil {
 		w.KeepIn(kept, content.at)
@@ -295,7 +300,7 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 		discard = w.DiscardFile
 	}
 	result, err := content.fetch(ctx, w, progress, discard)
-	if kept.Err != nil {
+	if kept != nil && kept.Err != nil {
 		r.warn(phrase.Sprintf("an interruption would have lost the fetched data: %s", shell.EscapePath(kept.Err.Error())))
 	}
 	if err != nil {

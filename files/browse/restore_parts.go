@@ -1,7 +1,6 @@
 package browse
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,7 +154,7 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) error
 		return err
 	}
 	delete(r.stubs, p.Path)
-	if err := r.restoreInside(ctx, piece{selection: r.contents[p]}, r.browser.Subvolumes, open); err != nil {
+	if err := r.restoreInside(ctx, p, open); err != nil {
 		return err
 	}
 	for _, warning := range p.warnings() {
@@ -164,27 +163,17 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) error
 	return r.restoreEarlier(ctx, p, open)
 }
 
-// restoreEarlier adds the earlier entries of a part or, for nil, of the outer share.
-func (r *restoring) restoreEarlier(ctx context.Context, p *part, open opener) error {
-	for _, e := range r.earlier.entries[p] {
-		if err := r.restoreInside(ctx, e, false, open); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// restoreInside adds a file or tree to the restored one.
-func (r *restoring) restoreInside(ctx context.Context, e piece, isSubvolume bool, open opener) (err error) {
-	dest, err := open(e.name())
+// restoreInside adds the tree of a part to the restored one.
+func (r *restoring) restoreInside(ctx context.Context, p *part, open opener) (err error) {
+	dest, err := open(p.Path)
 	if err != nil {
 		return err
 	}
 	defer dest.Close()
-	if dest.MissingParents > 0 || (dest.Exists && dest.IsDir != e.root.Entry.IsDir()) {
-		return fmt.Errorf("%s: %w", e.name(), filetree.ErrConflict)
+	if dest.MissingParents > 0 || (dest.Exists && !dest.IsDir) {
+		return fmt.Errorf("%s: %w", p.Path, filetree.ErrConflict)
 	}
-	dest.Subvolume = isSubvolume
+	dest.Subvolume = r.browser.Subvolumes
 	w, err := filetree.NewWriter(dest)
 	if err != nil {
 		return err
@@ -196,12 +185,7 @@ func (r *restoring) restoreInside(ctx context.Context, e piece, isSubvolume bool
 		defer func() { err = r.settleKept(ctx, kept, err) }()
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if e.isBare {
-		err = cmp.Or(w.Entry(e.root.Entry), w.Finish())
-	} else {
-		_, err = r.stage(ctx, e.selection, w, kept)
-	}
-	if err != nil {
+	if _, err := r.stage(ctx, r.contents[p], w, kept); err != nil {
 		return err
 	}
 	if !r.dest.Exists {
@@ -213,6 +197,6 @@ func (r *restoring) restoreInside(ctx context.Context, e piece, isSubvolume bool
 	if err := r.commit(w, kept); err != nil {
 		return err
 	}
-	r.noteLeft(e.name(), w.Left)
+	r.noteLeft(p.Path, w.Left)
 	return nil
 }

@@ -39,7 +39,7 @@ func (d Directory) Salvage(ctx context.Context, into *os.File) (_ Skipped, err e
 	if len(copies) == 0 {
 		return Skipped{}, fail.NoReadableCopy(h.subject(), h.gaps())
 	}
-	content := selection{h, ".", copies[0], sourcesOf(copies[0], copies)}
+	content := h.selectFrom(copies[0], copies, ".")
 	if into == nil {
 		result, err := content.fetch(ctx, discardingSink{}, ctx.Err, ctx.Err)
 		return result.Skipped, err

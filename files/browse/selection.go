@@ -26,6 +26,12 @@ type selection struct {
 	at      string // for a nested subvolume, its path in the outer share
 	root    sighting
 	sources []sighting // best first
+	each    []string   // if set, the only entries to read, beginning with root; see ReadQuery
+}
+
+// selectFrom selects one of some sightings of the requested path.
+func (h *history) selectFrom(chosen sighting, all []sighting, at string) selection {
+	return selection{history: h, at: at, root: chosen, sources: sourcesOf(chosen, all)}
 }
 
 // tree is everything that a restore or download reads.
@@ -61,7 +67,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		all = all[h.lastGood(all):]
 		chosen = all[0]
 	}
-	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}, warnings: warnings}
+	t := tree{selection: h.selectFrom(chosen, all, "."), contents: map[*part]selection{}, warnings: warnings}
 	if isLatest(at) && !accept.damage && t.isDamaged() {
 		t.passOverDamage(all)
 		h.needChoice(at, t.root.snapshot)
@@ -92,7 +98,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		if len(copies) == 0 {
 			return tree{}, fail.NoReadableCopy(p.history.subject(), p.history.gaps())
 		}
-		content := selection{p.history, p.Path, copies[0], sourcesOf(copies[0], copies)}
+		content := p.history.selectFrom(copies[0], copies, p.Path)
 		if err := content.checkDamage(accept); err != nil {
 			return tree{}, err
 		}

@@ -233,6 +233,10 @@ func (shiftedStore) Compare(context.Context, CompareQuery) ([]filetree.Spot, err
 func (s shiftedStore) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error {
 	q.Path, _ = s.toStore(q.Path)
 	q.From.Path, _ = s.toStore(q.From.Path)
+	q.Each = slices.Clone(q.Each)
+	for i, name := range q.Each {
+		q.Each[i], _ = s.toStore(name)
+	}
 	return s.Store.Read(ctx, q, shiftedSink{sink, s.shift})
 }
 

@@ -207,6 +207,23 @@ type ReadQuery struct {
 	Path     string            `cbor:"2,keyasint"`
 	From     filetree.Position `cbor:"3,keyasint,omitzero"`
 	Stubs    bool              `cbor:"4,keyasint,omitzero"` // the sink is a filetree.StubSink
+
+	// Each replaces Path unless it is empty; see filetree.Tree.SendEach.
+	Each []string `cbor:"5,keyasint,omitempty"`
+}
+
+// sender is the tree of a snapshot in a pool or a vault.
+type sender interface {
+	Send(ctx context.Context, name string, from filetree.Position, sink filetree.Sink) error
+	SendEach(ctx context.Context, names []string, from filetree.Position, sink filetree.Sink) error
+}
+
+// answer sends the requested entries of a tree.
+func (q ReadQuery) answer(ctx context.Context, tree sender, sink filetree.Sink) error {
+	if len(q.Each) > 0 {
+		return tree.SendEach(ctx, q.Each, q.From, sink)
+	}
+	return tree.Send(ctx, q.Path, q.From, sink)
 }
 
 var errBadQuery = errors.New("malformed query")

@@ -10,7 +10,7 @@ import (
 
 // unreadable returns the files in a selected directory that its snapshot lacks because the source could not read them.
 func (s selection) unreadable() []string {
-	if !s.root.Entry.IsDir() {
+	if !s.root.Entry.IsDir() || s.each != nil {
 		return nil
 	}
 	var files []string
@@ -34,17 +34,24 @@ func (t *tree) warnOfUnreadable(s selection) {
 // lastGood returns the index in all of the newest version that a place has, if the places lack the requested file because it is
 // unreadable. Snapshots that only the source has may contain the unreadable version. Otherwise it returns 0.
 func (h *history) lastGood(all []sighting) int {
-	isPlace := func(at *holder) bool { return !at.Takes }
-	isCopied := func(s *snapshot) bool { return slices.ContainsFunc(s.holders, isPlace) }
-	i := slices.IndexFunc(h.snapshots, isCopied)
-	if i < 0 {
+	if !h.isUnreadableNow() {
 		return 0
+	}
+	return max(0, slices.IndexFunc(all, func(s sighting) bool { return s.snapshot.isCopied() }))
+}
+
+// isUnreadableNow reports whether the newest snapshot in a place lacks the requested file because its source could not read it.
+func (h *history) isUnreadableNow() bool {
+	i := slices.IndexFunc(h.snapshots, (*snapshot).isCopied)
+	if i < 0 {
+		return false
 	}
 	newest := h.snapshots[i]
-	place := newest.holders[slices.IndexFunc(newest.holders, isPlace)]
+	place := newest.holders[slices.IndexFunc(newest.holders, (*holder).isPlace)]
 	name, isInside := place.shift.toStore(h.path)
-	if !isInside || !slices.Contains(btrfs.GapPaths(place.copies[newest.origin].Provenance.Gaps), name) {
-		return 0
-	}
-	return max(0, slices.IndexFunc(all, func(s sighting) bool { return isCopied(s.snapshot) }))
+	return isInside && slices.Contains(btrfs.GapPaths(place.copies[newest.origin].Provenance.Gaps), name)
 }
+
+func (h *holder) isPlace() bool { return !h.Takes }
+
+func (s *snapshot) isCopied() bool { return slices.ContainsFunc(s.holders, (*holder).isPlace) }

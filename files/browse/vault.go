@@ -202,6 +202,6 @@ func (v *Vault) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error
 		if err != nil {
 			return err
 		}
-		return t.Send(ctx, q.Path, q.From, sink)
+		return q.answer(ctx, t, sink)
 	})
 }

@@ -106,11 +106,14 @@ type RestoreFile struct {
 	Force bool `json:"force,omitempty"`
 	// Since selects the missing entries that may have been deleted after a time or snapshot. It excludes At and Overwrite.
 	Since string `json:"since,omitempty"`
-	// SkipMoved leaves out the missing entries that have only moved within the live share. It excludes Overwrite.
-	SkipMoved bool `json:"skip_moved,omitempty"`
+	// SkipMoved leaves out the missing entries that have only moved within the live share. The default is true.
+	SkipMoved *bool `json:"skip_moved,omitempty"`
 	Tolerance
 	Bandwidth
 }
+
+// SkipsMoved returns SkipMoved or its default.
+func (r RestoreFile) SkipsMoved() bool { return r.SkipMoved == nil || *r.SkipMoved }
 
 // IsDry reports whether the request is a dry run.
 func (r RestoreFile) IsDry() bool { return r.DryRun }
@@ -237,7 +240,7 @@ type FileRestore struct {
 	SinceAt   time.Time  `json:"since_at,omitzero"`   // earlier deletions are not reversed
 	Deletions []Deletion `json:"deletions,omitempty"` // the missing paths, last deleted first; absent if At was given
 
-	MovedPaths   int64       `json:"moved_paths,omitempty"`   // missing paths that have only moved; set with Since or SkipMoved
+	MovedPaths   int64       `json:"moved_paths,omitempty"`   // missing paths that have only moved
 	Moved        []MovedPath `json:"moved,omitempty"`         // the first 20 of them
 	SkippedMoved bool        `json:"skipped_moved,omitempty"` // they were left out
 

@@ -67,7 +67,7 @@ func (s *Server) restoreFile(r *http.Request) (*form.Form, error) {
 		Title: "Restore " + path.Base(name), Button: "Restore", Intro: []phrase.Text{phrase.Of(intro)},
 		Fields: fields,
 		Submit: func(ctx context.Context) (form.Outcome, error) {
-			req.SkipMoved = !withMoved && !req.Overwrite
+			req.SkipMoved = new(!withMoved)
 			check := req
 			check.DryRun = true // reports a bad destination in the form, however slow the copies are
 			if err := s.checkRestore(ctx, check); err != nil {
@@ -158,10 +158,7 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 		defer s.searches.forget()
 		var reqs []fileapi.RestoreFile
 		for _, file := range files {
-			reqs = append(reqs, fileapi.RestoreFile{
-				Path: file.address(), At: file.At, Overwrite: overwrite, SkipMoved: !overwrite,
-				Bandwidth: bandwidth,
-			})
+			reqs = append(reqs, fileapi.RestoreFile{Path: file.address(), At: file.At, Overwrite: overwrite, Bandwidth: bandwidth})
 		}
 		result, err := s.API.RestoreFiles(ctx, reqs, j.bytes.Store)
 		details := s.locale().describeRestores(result)

@@ -17,6 +17,26 @@ func (t *Tree) Send(ctx context.Context, name string, from filetree.Position, si
 	return s.queue.finish(ctx, s.send(ctx, place{path: name}, n))
 }
 
+// SendEach is like [filetree.Tree.SendEach]. It loads each directory once.
+func (t *Tree) SendEach(ctx context.Context, names []string, from filetree.Position, sink filetree.Sink) error {
+	s := sender{tree: t, sink: sink, from: from, queue: queue{blobs: t.blobs}}
+	return s.queue.finish(ctx, s.sendEach(ctx, from.Remaining(names)))
+}
+
+func (s *sender) sendEach(ctx context.Context, names []string) error {
+	finder := finder{tree: s.tree, omit: (*Node).isHidden}
+	for _, name := range names {
+		n, err := finder.find(ctx, name)
+		if err != nil {
+			return err
+		}
+		if err := s.sendOne(ctx, place{path: name}, n, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 type sender struct {
 	tree  *Tree
 	sink  filetree.Sink
@@ -35,7 +55,14 @@ func (s *sender) send(ctx context.Context, at place, n *Node) error {
 	case n.isHidden():
 		return nil
 	}
-	hardLink := s.names.earlier(at.path, n)
+	if err := s.sendOne(ctx, at, n, s.names.earlier(at.path, n)); err != nil {
+		return err
+	}
+	return s.tree.eachChild(ctx, at, n, func(at place, child *Node) error { return s.send(ctx, at, child) })
+}
+
+// sendOne sends an entry and its data.
+func (s *sender) sendOne(ctx context.Context, at place, n *Node, hardLink string) error {
 	order := filetree.Compare(at.path, s.from.Path)
 	if order > 0 {
 		if err := s.queue.do(ctx, at, n, func() error { return s.sendEntry(at, n, hardLink) }); err != nil {
@@ -43,9 +70,7 @@ func (s *sender) send(ctx context.Context, at place, n *Node) error {
 		}
 	}
 	switch {
-	case n.IsDir():
-		return s.tree.eachChild(ctx, at, n, func(at place, child *Node) error { return s.send(ctx, at, child) })
-	case order < 0, hardLink != "":
+	case n.IsDir(), order < 0, hardLink != "":
 		return nil
 	case order > 0:
 		return s.sendData(ctx, at, n, 0)

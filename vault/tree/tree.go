@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"strings"
 
 	"btrmesh/btrfs/filetree"
@@ -32,18 +33,18 @@ type Tree struct {
 
 // Open returns the directory at an absolute path below the tree of a snapshot file. The error wraps
 // [ErrNoEntry] if there is none.
-func Open(ctx context.Context, blobs Blobs, root format.ID, path string) (*Tree, error) {
+func Open(ctx context.Context, blobs Blobs, root format.ID, dir string) (*Tree, error) {
 	t := &Tree{blobs: blobs, root: Node{Mode: plainDirMode, Subtree: root}}
-	if path == "/" {
+	if dir == "/" {
 		return t, nil
 	}
-	relative, isAbsolute := strings.CutPrefix(path, "/")
+	relative, isAbsolute := strings.CutPrefix(dir, "/")
 	if !isAbsolute {
-		return nil, fmt.Errorf("open stored snapshot: %.200q is not an absolute path", path)
+		return nil, fmt.Errorf("open stored snapshot: %.200q is not an absolute path", dir)
 	}
 	n, err := t.find(ctx, relative, func(n *Node) bool { return !n.IsDir() })
 	if err != nil {
-		return nil, fmt.Errorf("open %.200q in stored snapshot: %w", path, err)
+		return nil, fmt.Errorf("open %.200q in stored snapshot: %w", dir, err)
 	}
 	return &Tree{blobs: blobs, root: *n}, nil
 }
@@ -77,32 +78,61 @@ func (n *Node) isHidden() bool { return n.IsStub || n.IsDir() && filetree.IsStag
 
 // find returns the node at a path. It treats the nodes for which omit reports true as absent.
 func (t *Tree) find(ctx context.Context, name string, omit func(*Node) bool) (*Node, error) {
+	f := finder{tree: t, omit: omit}
+	return f.find(ctx, name)
+}
+
+// finder looks up paths. It keeps the directories above the last one, which the next one probably shares.
+type finder struct {
+	tree *Tree
+	omit func(*Node) bool
+	open []directory // from the root downwards
+}
+
+func (f *finder) find(ctx context.Context, name string) (*Node, error) {
 	if !filetree.ValidPath(name) {
 		return nil, fmt.Errorf("%w: %.200q: malformed path", filetree.ErrInvalid, name)
 	}
-	n := &t.root
 	if name == "." {
-		return n, nil
+		return &f.tree.root, nil
 	}
-	at := rootPlace
-	for element := range strings.SplitSeq(name, "/") {
-		if !n.IsDir() {
-			return nil, ErrNoEntry
+	for len(f.open) > 0 {
+		if _, isAbove := filetree.Rel(f.open[len(f.open)-1].path, path.Dir(name)); isAbove {
+			break
 		}
-		dir, err := t.list(ctx, at, n)
-		if err != nil {
+		f.open = f.open[:len(f.open)-1]
+	}
+	if len(f.open) == 0 {
+		if err := f.enter(ctx, rootPlace, &f.tree.root); err != nil {
 			return nil, err
 		}
-		n, err = dir.decode(dir.lookup(element))
-		if err != nil {
+	}
+	for {
+		dir := f.open[len(f.open)-1]
+		rest, _ := filetree.Rel(dir.path, name)
+		element, _, hasMore := strings.Cut(rest, "/")
+		n, err := dir.decode(dir.lookup(element))
+		switch {
+		case err != nil:
+			return nil, err
+		case n == nil || f.omit(n):
+			return nil, ErrNoEntry
+		case !hasMore:
+			return n, nil
+		}
+		if err := f.enter(ctx, dir.join(element), n); err != nil {
 			return nil, err
 		}
-		if n == nil || omit(n) {
-			return nil, ErrNoEntry
-		}
-		at = at.join(element)
 	}
-	return n, nil
+}
+
+func (f *finder) enter(ctx context.Context, at place, n *Node) error {
+	dir, err := f.tree.list(ctx, at, n)
+	if err != nil {
+		return err
+	}
+	f.open = append(f.open, dir)
+	return nil
 }
 
 // findDir returns the directory at a path, or nil if there is none. t may be nil.

@@ -87,7 +87,7 @@ func (svc *Service) BrowsePromptly(ctx context.Context, use func(context.Context
 }
 
 func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error) error {
-	c := &shareIndex{Service: svc}
+	c := svc.newIndex()
 	defer c.close()
 	if err := c.load(ctx); err != nil {
 		return err
@@ -114,6 +114,6 @@ func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error)
 
 // Open returns the location of one replica, here or on a member. It is valid until release is called.
 func (svc *Service) Open(ctx context.Context, c inventory.Copy) (location browse.Location, release func()) {
-	index := &shareIndex{Service: svc}
+	index := svc.newIndex()
 	return index.locationOf(ctx, c), index.close
 }

@@ -30,9 +30,15 @@ type shareIndex struct {
 	recorded []state.Replica
 	holds    bool // see browse.Browser.Hold
 
+	current func() *inventory.Inventory // builds it once
+
 	mu    sync.Mutex   // the locations of several shares may be listed at once
 	saved []btrfs.UUID // origins of the listed snapshots that were taken only to undo a restore
 	leave []func()     // for the pools that stores use
+}
+
+func (svc *Service) newIndex() *shareIndex {
+	return &shareIndex{Service: svc, current: sync.OnceValue(svc.Inventory.Current)}
 }
 
 // ownShare is a share of this appliance. If it is lost, its tasks remain and Path is empty.
@@ -121,7 +127,7 @@ func (c *shareIndex) addTask(t state.Task, share btrfs.Share) {
 }
 
 func (c *shareIndex) shares() (list []browse.Share) {
-	inv := c.Inventory.Current()
+	inv := c.current()
 	for _, s := range c.own {
 		share := c.describeOwn(s)
 		for _, replica := range inv.CopiesOf(s.UUID) {
@@ -231,7 +237,7 @@ func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Loca
 			local = append(local, c.replicaLocation(ctx, refOf(r)))
 		}
 	}
-	inv := c.Inventory.Current()
+	inv := c.current()
 	for _, t := range s.tasks {
 		if t.LocalOnly || (t.Phase == task.Archived && !c.hasPlace(t)) {
 			continue
@@ -321,7 +327,7 @@ func (c *shareIndex) locationOf(ctx context.Context, replica inventory.Copy) bro
 	if replica.ID.Holder == c.Me {
 		return c.replicaLocation(ctx, ref)
 	}
-	writer, _ := c.Inventory.Current().Writer(replica.Route())
+	writer, _ := c.current().Writer(replica.Route())
 	if replica.ID.Source != c.Me {
 		writer.Name = ""
 	}
@@ -367,7 +373,7 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 		c.onClose(c.Catalog.InUse.Acquire(bin.UUID))
 	}
 	if model.IsVault(pool.Name) {
-		return c.vaultStore(pool.Name, replica.Share, entries)
+		return c.vaultStore(ctx, pool.Name, replica.Share, entries)
 	}
 	for _, e := range entries {
 		store.AddReceived(e.Received, e.Snapshot)
@@ -379,8 +385,8 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 	return inPool(pool, browse.WithBins(store, deleted)), pool.Abandoned()
 }
 
-// vaultStore returns the snapshots of a replica in a vault. Retention spares them until the request ends.
-func (c *shareIndex) vaultStore(pool, key string, entries []catalog.Entry) (browse.Store, error) {
+// vaultStore returns the snapshots of a replica in a vault. Retention spares them, and all reads share one lock, until the request ends.
+func (c *shareIndex) vaultStore(ctx context.Context, pool, key string, entries []catalog.Entry) (browse.Store, error) {
 	v, err := c.Vaults.OfPool(pool)
 	if err != nil {
 		return nil, err
@@ -388,5 +394,6 @@ func (c *shareIndex) vaultStore(pool, key string, entries []catalog.Entry) (brow
 	for _, e := range entries {
 		c.onClose(c.Catalog.InUse.Acquire(e.Local))
 	}
+	c.onClose(v.Hold(ctx))
 	return inVault(v, v.WithBins(key, v.Files(catalog.Snapshots(entries)))), nil
 }

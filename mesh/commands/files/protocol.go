@@ -42,8 +42,13 @@ type request struct {
 	Search    *browse.SearchQuery  `cbor:"4,keyasint,omitempty"`
 	Read      *browse.ReadQuery    `cbor:"5,keyasint,omitempty"`
 	Compare   *browse.CompareQuery `cbor:"6,keyasint,omitempty"`
-	Batches   bool                 `cbor:"7,keyasint,omitzero"` // with Snapshots: the reader can tell batches of deleted files from snapshots
+	Batches   bool                 `cbor:"7,keyasint,omitzero"`  // with Snapshots: the reader can tell batches of deleted files from snapshots
+	ReadEach  *browse.ReadQuery    `cbor:"8,keyasint,omitempty"` // a query with Each, which a peer must refuse rather than ignore
 }
+
+func (r request) readsData() bool { return r.Read != nil || r.ReadEach != nil }
+
+var errUnknownRequest = errors.New("its version of btrmesh does not know this request")
 
 // record is one item of a response. The last has End set.
 type record struct {
@@ -98,8 +103,10 @@ func (s stubWriter) Stub(path string) error { return s.write(record{Stub: path})
 
 // failure returns the error that a record reports.
 func (r record) failure() error {
-	if r.Error == browse.ErrNoReplica.Error() {
-		return browse.ErrNoReplica
+	for _, known := range []error{browse.ErrNoReplica, errUnknownRequest} {
+		if r.Error == known.Error() {
+			return known
+		}
 	}
 	err := errors.New(wire.Clip(r.Error, wire.MaxText))
 	if r.Unreadable {

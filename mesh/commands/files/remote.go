@@ -65,13 +65,13 @@ func (r *remoteStore) call(ctx context.Context, req request, handle func(record)
 		return err
 	}
 	return r.exchange(ctx, encoded, func(response io.Reader) error {
-		if req.Read != nil && !operation.IsUnlimited(ctx) {
+		if req.readsData() && !operation.IsUnlimited(ctx) {
 			response = pacedReader(ctx, response, r.limits)
 		}
 		total := 0
 		return readResponse(response, func(rec record, size int) error {
 			total += size
-			if req.Read == nil && total > maxListBytes {
+			if !req.readsData() && total > maxListBytes {
 				return errUnexpected
 			}
 			return handle(rec)
@@ -139,7 +139,7 @@ func (r *remoteStore) Search(ctx context.Context, q browse.SearchQuery) ([]brows
 	}
 	var found []browse.Match
 	for rest := q.Only.From(q.Range.After); len(rest) > 0 && len(found) < q.Limit; rest = rest[len(q.Only):] {
-		q.Only = firstSpots(rest)
+		q.Only = firstInRequest(rest, func(spot filetree.Spot) string { return spot.Path })
 		page, err := r.search(ctx, q)
 		if err != nil {
 			return nil, err
@@ -149,20 +149,20 @@ func (r *remoteStore) Search(ctx context.Context, q browse.SearchQuery) ([]brows
 	return found[:min(len(found), q.Limit)], nil
 }
 
-// firstSpots returns the part of a scope that fits into one request.
-func firstSpots(scope filetree.Scope) filetree.Scope {
+// firstInRequest returns the start of a list that fits into one request.
+func firstInRequest[S ~[]E, E any](list S, pathOf func(E) string) S {
 	const (
 		maxBytes = 16 << 10 // a request of 64 KiB also has the snapshots and the range
-		overhead = 8        // bytes of an encoded spot besides its path
+		overhead = 8        // bytes of an encoded element besides its path
 	)
 	size := 0
-	for i, spot := range scope {
-		size += overhead + len(spot.Path)
+	for i, element := range list {
+		size += overhead + len(pathOf(element))
 		if size > maxBytes {
-			return scope[:i]
+			return list[:i]
 		}
 	}
-	return scope
+	return list
 }
 
 func (r *remoteStore) search(ctx context.Context, q browse.SearchQuery) ([]browse.Match, error) {
@@ -186,7 +186,45 @@ func (r *remoteStore) Compare(ctx context.Context, q browse.CompareQuery) (spots
 }
 
 func (r *remoteStore) Read(ctx context.Context, q browse.ReadQuery, sink filetree.Sink) error {
-	return r.call(ctx, request{Read: &q}, func(rec record) error {
+	if len(q.Each) == 0 {
+		return r.read(ctx, request{Read: &q}, sink)
+	}
+	for rest := q.From.Remaining(q.Each); len(rest) > 0; rest = rest[len(q.Each):] {
+		q.Each = firstInRequest(rest, func(name string) string { return name })
+		err := r.read(ctx, request{ReadEach: &q}, sink)
+		if errors.Is(err, errUnknownRequest) {
+			q.Each = rest
+			return r.readSingly(ctx, q, sink)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readSingly answers a query with Each while a holder awaits its upgrade.
+func (r *remoteStore) readSingly(ctx context.Context, q browse.ReadQuery, sink filetree.Sink) error {
+	for _, name := range q.Each {
+		found, err := r.Stat(ctx, browse.StatQuery{Snapshots: []btrfs.UUID{q.Snapshot}, Path: name, Xattrs: true})
+		switch {
+		case err != nil:
+		case len(found) == 0 || found[0].Problem != "":
+			err = errUnexpected
+		case !found[0].Entry.IsDir():
+			err = r.read(ctx, request{Read: &browse.ReadQuery{Snapshot: q.Snapshot, Path: name, From: q.From}}, sink)
+		case name != q.From.Path:
+			err = sink.Entry(found[0].Entry)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *remoteStore) read(ctx context.Context, req request, sink filetree.Sink) error {
+	return r.call(ctx, req, func(rec record) error {
 		switch {
 		case rec.Entry != nil:
 			return sink.Entry(*rec.Entry)

@@ -36,14 +36,14 @@ func (svc *Service) ServeFiles(ctx context.Context, peer certs.ID, encoded []byt
 	if svc.serving.Add(1) > maxServing {
 		return &wire.Refusal{Code: wire.Busy, Text: "too many files are being read"}
 	}
-	if req.Read != nil {
+	if req.readsData() {
 		response = pacedWriter{ctx, response, svc.Limits.Between(peer, "")}
 	}
 	return writeResponse(response, func(out recordWriter) error {
 		if on, err := svc.Store.ServiceOn(); err != nil || !on {
 			return cmp.Or(err, errors.New("its replication service is off"))
 		}
-		c := &shareIndex{Service: svc}
+		c := svc.newIndex()
 		defer c.close()
 		store, err := c.replicaStore(ctx, req.Replica)
 		if err != nil {
@@ -71,8 +71,10 @@ func answer(ctx context.Context, store browse.Store, req request, out recordWrit
 		return store.Read(ctx, *req.Read, stubWriter{out})
 	case req.Read != nil:
 		return store.Read(ctx, *req.Read, out)
+	case req.ReadEach != nil:
+		return store.Read(ctx, *req.ReadEach, out)
 	default:
-		return errors.New("its version of btrmesh does not know this request")
+		return errUnknownRequest
 	}
 	for i := 0; err == nil && i < len(snapshots); i++ {
 		err = out.write(record{Snapshot: &snapshots[i]})

@@ -1,0 +1,283 @@
+package filetree
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// Batch adds many entries to a directory that exists, and replaces nothing. It flushes each file system twice: once before
+// the entries get their names, and once afterwards. The caller must call Close.
+type Batch struct {
+	base *Destination
+	// keepsTime selects the existing directories whose times must not change. Like all paths of a Batch, its argument is
+	// relative to base.
+	keepsTime func(dir string) bool
+
+	hosts map[string]*host
+	trees []batchTree
+	links []batchLink
+}
+
+// host is a directory in which trees are staged.
+type host struct {
+	*Destination
+	restoreTime func() error
+}
+
+type batchTree struct {
+	*Writer
+	at string
+}
+
+type batchLink struct {
+	name, existing string
+	expected       Metadata
+}
+
+// NewBatch returns an empty batch for the directory base, which must stay open.
+func NewBatch(base *Destination, keepsTime func(dir string) bool) *Batch {
+	return &Batch{base: base, keepsTime: keepsTime, hosts: map[string]*host{}}
+}
+
+// NewWriter returns a writer for a tree whose root stands for an existing directory; see Destination.Host. The directories
+// of the tree that exist only lead to its other entries. Of two trees with the same path, the first counts.
+// A writer that is closed before Commit adds nothing.
+func (b *Batch) NewWriter(dir string) (*Writer, error) {
+	at, err := b.host(dir)
+	if err != nil {
+		return nil, err
+	}
+	w, err := newWriter(at.Destination)
+	if err != nil {
+		return nil, err
+	}
+	w.isBatched = true
+	b.trees = append(b.trees, batchTree{w, dir})
+	return w, nil
+}
+
+func (b *Batch) host(dir string) (*host, error) {
+	if known := b.hosts[dir]; known != nil {
+		return known, nil
+	}
+	dest, err := OpenDestination(b.base.node.dir, dir)
+	if err != nil {
+		return nil, err
+	}
+	if !dest.IsDir {
+		dest.Close()
+		return nil, &fs.PathError{Op: "open", Path: dir, Err: fs.ErrNotExist}
+	}
+	restoreTime, err := b.saveTime(dest.node.dir, dir)
+	if err != nil {
+		dest.Close()
+		return nil, err
+	}
+	dest.stagedBy = b.base.stagedBy
+	dest.stagedAt = path.Join(b.base.stagedAt, dir)
+	b.hosts[dir] = &host{dest, restoreTime}
+	return b.hosts[dir], sweepStaging(dest.node.dir)
+}
+
+// saveTime returns a function that gives a directory its present times again, if it is to keep them.
+func (b *Batch) saveTime(dir *os.File, name string) (restore func() error, _ error) {
+	if !b.keepsTime(name) {
+		return func() error { return nil }, nil
+	}
+	st, err := node{dir, "."}.stat()
+	if err != nil {
+		return nil, &fs.PathError{Op: "stat", Path: name, Err: err}
+	}
+	return func() error {
+		err := unix.UtimesNanoAt(fd(dir), ".", []unix.Timespec{st.Atim, st.Mtim}, 0)
+		if partial.tolerates(err) { // the Writer of the directory has counted that loss
+			return nil
+		}
+		return os.NewSyscallError("set times", err)
+	}, nil
+}
+
+// Link gives a file a further name, after the trees are in place. The file must then have the expected attributes.
+func (b *Batch) Link(name, existing string, expected Metadata) {
+	b.links = append(b.links, batchLink{name, existing, expected})
+}
+
+// Commit moves the finished trees into place, and passes their flags to flagger. It returns the paths that it has left out:
+// those that are taken, and the links that it could not make.
+func (b *Batch) Commit(flagger *Flagger) (omitted []string, _ error) {
+	trees := slices.DeleteFunc(slices.Clone(b.trees), func(t batchTree) bool { return t.staging == nil })
+	if err := b.flush(); err != nil {
+		return nil, err
+	}
+	for _, t := range trees {
+		f := filler{batch: b, tree: t, wasPresent: map[string]bool{}}
+		if err := f.fillDir(t.staging.content(), t.dest.node, "."); err != nil {
+			return nil, err
+		}
+		omitted = append(omitted, f.taken...)
+		t.late = slices.DeleteFunc(t.late, func(late lateFlags) bool { return f.wasPresent[late.path] })
+		if err := flagger.Add(t.Writer); err != nil {
+			return nil, err
+		}
+	}
+	if err := b.removeStaging(); err != nil {
+		return nil, err
+	}
+	for _, link := range b.links {
+		if b.link(link) != nil { // a copy reports any fault of the disk
+			omitted = append(omitted, link.name)
+		}
+	}
+	return omitted, b.flush()
+}
+
+// flush makes all changes durable.
+func (b *Batch) flush() error {
+	dirs := []*Destination{b.base}
+	for _, at := range b.hosts {
+		dirs = append(dirs, at.Destination)
+	}
+	isFlushed := map[uint64]bool{}
+	for _, dir := range dirs {
+		status, err := statusOf(dir.node.dir)
+		if err != nil {
+			return os.NewSyscallError("statx", err)
+		}
+		if isFlushed[status.mount] {
+			continue
+		}
+		isFlushed[status.mount] = true
+		system, err := dir.FileSystem()
+		if err != nil {
+			return err
+		}
+		if err := system.fidelity.syncTree(dir.node.dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var errOtherFile = errors.New("the file has been replaced")
+
+// describes reports whether a restored file still has the attributes of m. Only root can have given it its owner.
+func (m Metadata) describes(st unix.Stat_t) bool {
+	hasSize := !m.IsRegular() || st.Size == m.Size
+	hasOwner := st.Uid == m.UID || os.Geteuid() != 0
+	return st.Mode&unix.S_IFMT == m.format() && hasSize && hasOwner && Time(st.Mtim) == m.Modified
+}
+
+func (b *Batch) link(l batchLink) error {
+	file, err := openBeneath(b.base.node.dir, l.existing, unix.O_PATH|unix.O_NOFOLLOW)
+	if err != nil {
+		return err
+	}
+	defer release(file)
+	var st unix.Stat_t
+	if err := unix.Fstat(fd(file), &st); err != nil {
+		return err
+	}
+	if !l.expected.describes(st) {
+		return errOtherFile
+	}
+	dir, err := openBeneath(b.base.node.dir, path.Dir(l.name), unix.O_DIRECTORY)
+	if err != nil {
+		return err
+	}
+	defer release(dir)
+	restoreTime, err := b.saveTime(dir, path.Dir(l.name))
+	if err != nil {
+		return err
+	}
+	if err := unix.Linkat(unix.AT_FDCWD, procPath(file), fd(dir), path.Base(l.name), unix.AT_SYMLINK_FOLLOW); err != nil {
+		return err
+	}
+	return restoreTime()
+}
+
+func (b *Batch) removeStaging() error {
+	var failures []error
+	for _, t := range b.trees {
+		failures = append(failures, t.Close())
+	}
+	if len(b.trees) > 0 {
+		for _, at := range b.hosts {
+			failures = append(failures, at.restoreTime())
+		}
+	}
+	b.trees = nil
+	return errors.Join(failures...)
+}
+
+// Close discards everything that has not been committed.
+func (b *Batch) Close() error {
+	err := b.removeStaging()
+	for _, at := range b.hosts {
+		at.Close()
+	}
+	clear(b.hosts)
+	return err
+}
+
+// filler moves the entries of a staged tree that the live one lacks.
+type filler struct {
+	batch      *Batch
+	tree       batchTree
+	wasPresent map[string]bool // relative to the tree
+	taken      []string        // the present ones that were not directories on both sides, relative to the batch
+}
+
+func (f *filler) fillDir(staged, live node, name string) error {
+	f.wasPresent[name] = true
+	from, err := staged.openDir()
+	if err != nil {
+		return err
+	}
+	defer release(from)
+	to, err := live.openDir()
+	if err != nil {
+		return err
+	}
+	defer release(to)
+	restoreTime, err := f.batch.saveTime(to, path.Join(f.tree.at, name))
+	if err != nil {
+		return err
+	}
+	children, err := from.Readdirnames(-1)
+	if err != nil {
+		return err
+	}
+	for _, child := range children {
+		if err := f.fill(node{from, child}, node{to, child}, path.Join(name, child)); err != nil {
+			return err
+		}
+	}
+	return restoreTime()
+}
+
+func (f *filler) fill(staged, live node, name string) error {
+	err := rename(staged, live, false)
+	if !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	from, err := staged.stat()
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	to, err := live.stat()
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if isDir(from) && isDir(to) {
+		return f.fillDir(staged, live, name)
+	}
+	f.wasPresent[name] = true
+	f.taken = append(f.taken, path.Join(f.tree.at, name))
+	return nil
+}

@@ -1,0 +1,100 @@
+package browse
+
+import (
+	"context"
+
+	"btrmesh/btrfs/filetree"
+)
+
+// Limits of the search for the names of one file.
+const (
+	maxLinkCandidates = 100_000 // files with one name that are remembered, in case an earlier snapshot has another
+	maxLinkProofs     = 4       // for each file; a proof costs two queries
+)
+
+// hardLink refers to the earlier name of a file in a plan.
+type hardLink struct {
+	path     string // in the same subvolume
+	expected filetree.Metadata
+}
+
+// linkFinder recognises the hard links among the files of one subvolume, even if they were deleted in different runs.
+type linkFinder struct {
+	history *history
+	byInode map[snapshotInode]string         // the first name of each file that has several
+	alike   map[filetree.Metadata][]linkable // the first names
+	singles int                              // those in alike that had one name
+}
+
+type snapshotInode struct {
+	snapshot *snapshot
+	inode
+}
+
+type linkable struct {
+	snapshotCopy
+	path     string
+	isLinked bool
+}
+
+func newLinkFinder(h *history) *linkFinder {
+	return &linkFinder{history: h, byInode: map[snapshotInode]string{}, alike: map[filetree.Metadata][]linkable{}}
+}
+
+// find returns the link to an earlier name of a file. If there is none, it remembers this name and returns nil.
+func (l *linkFinder) find(ctx context.Context, seen sighting) *hardLink {
+	if seen.Entry.IsDir() {
+		return nil
+	}
+	first := l.byInode[snapshotInode{seen.snapshot, seen.inode()}]
+	if first == "" {
+		first = l.inOtherSnapshot(ctx, seen)
+	}
+	if first == "" {
+		l.remember(seen)
+		return nil
+	}
+	l.byInode[snapshotInode{seen.snapshot, seen.inode()}] = first
+	return &hardLink{path: first, expected: seen.Entry.Metadata}
+}
+
+func linkableOf(s sighting) linkable {
+	return linkable{snapshotCopy{s.holder, s.snapshot}, s.Entry.Path, s.Entry.Linked}
+}
+
+// remember makes a file a first name.
+func (l *linkFinder) remember(seen sighting) {
+	switch {
+	case seen.Entry.Linked:
+		l.byInode[snapshotInode{seen.snapshot, seen.inode()}] = seen.Entry.Path
+	case l.singles == maxLinkCandidates:
+		return
+	default:
+		l.singles++
+	}
+	if known := l.alike[seen.Entry.Metadata]; len(known) < maxLinkProofs {
+		l.alike[seen.Entry.Metadata] = append(known, linkableOf(seen))
+	}
+}
+
+func (l *linkFinder) inOtherSnapshot(ctx context.Context, seen sighting) string {
+	for _, first := range l.alike[seen.Entry.Metadata] {
+		older, newer := first, linkableOf(seen)
+		if older.snapshot.age < newer.snapshot.age {
+			older, newer = newer, older
+		}
+		if older.isLinked && older.snapshot != newer.snapshot && l.isSameFile(ctx, older, newer) {
+			return first.path
+		}
+	}
+	return ""
+}
+
+// isSameFile asks the holder of the older name, because the IDs of two holders differ.
+func (l *linkFinder) isSameFile(ctx context.Context, older, newer linkable) bool {
+	if !older.holder.has(newer.snapshot) {
+		return false
+	}
+	then, wasThere := l.history.keysIn(ctx, older.holder, older.snapshot, []string{older.path})[older.path]
+	return wasThere && then == l.history.keysIn(ctx, older.holder, newer.snapshot, []string{newer.path})[newer.path]
+}
