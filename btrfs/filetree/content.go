@@ -14,6 +14,12 @@ type Content struct {
 // NewContent returns a sink that writes to w.
 func NewContent(w io.Writer) *Content { return &Content{w: w} }
 
+// SkipTo omits the bytes before an offset. It must precede Entry, and the sender must omit them too; see Have.
+func (c *Content) SkipTo(offset int64) { c.written = offset }
+
+// Have is like that of a Writer.
+func (c *Content) Have() int64 { return c.written }
+
 // Entry implements Sink.
 func (c *Content) Entry(e Entry) error {
 	c.size = e.Size

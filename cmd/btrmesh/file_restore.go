@@ -24,8 +24,11 @@ import (
 func (s *session) restorePath() error {
 	req := fileapi.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
-		Overwrite: s.has(flagOverwrite), Force: s.has(flagForce), Since: s.text(flagSinceTime), SkipMoved: new(s.has(flagSkipMoved)),
+		Overwrite: s.has(flagOverwrite), Force: s.has(flagForce), Since: s.text(flagSinceTime),
 		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), DryRun: s.dry.DryRun,
+	}
+	if s.given(flagSkipMoved) {
+		req.SkipMoved = new(s.has(flagSkipMoved))
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"

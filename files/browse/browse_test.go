@@ -177,7 +177,7 @@ func TestBrowser_ContinuesWithNextCopy(t *testing.T) {
 	f.stores = []Store{&faulty{Store: f.local, midway: func() error { return io.ErrClosedPipe }}, f.local}
 	want, err := os.ReadFile(f.dirs[btrfs.UUID{1}] + "/file")
 	got := httptest.NewRecorder()
-	err = errors.Join(err, control.ServeDownload(t.Context(), got, fileapi.DownloadFile{Path: "photos/file"}, f.Download))
+	err = errors.Join(err, control.ServeDownload(got, get(t), fileapi.DownloadFile{Path: "photos/file"}, f.Download))
 	if err != nil || got.Body.String() != string(want) {
 		t.Errorf("the download has %d bytes and differs, %v", got.Body.Len(), err)
 	}

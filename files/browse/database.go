@@ -22,8 +22,8 @@ import (
 
 // journalPlan is what a restore does about journals, besides restoring the requested path.
 type journalPlan struct {
-	along   []tree // the journals that come with the database
-	inPlace bool   // the requested path is a journal that has already come with its database
+	along   []companion // the journals of a database, and the tags of a Mac
+	inPlace bool        // the requested path is a journal that has already come with its database
 	warning string
 }
 
@@ -50,7 +50,24 @@ func (t tree) planJournals(ctx context.Context, dest destination, req fileapi.Re
 	case dest.Exists && !req.Overwrite: // nothing is written
 		return journalPlan{}, nil
 	}
-	return t.planDatabase(ctx, dir, dest, req)
+	plan, err := t.planDatabase(ctx, dir, dest, req)
+	if err != nil || dest.Exists {
+		return plan, err
+	}
+	name := appleDoubleOf(shell.UnescapePath(dest.name))
+	if tags, exists := t.storedFile(ctx, appleDoubleOf(t.history.path)); exists && !dest.HasSibling(path.Base(name)) {
+		plan.along = append(plan.along, companion{tree{selection: tags}, name})
+	}
+	return plan, nil
+}
+
+// appleDoubleOf returns the path of the file in which a Mac keeps the tags of a file, if the server cannot store them.
+func appleDoubleOf(name string) string { return path.Join(path.Dir(name), "._"+path.Base(name)) }
+
+// companion is a file that returns with another.
+type companion struct {
+	tree
+	to string // absolute
 }
 
 // planDatabase compares the journals of the file t with those beside dest, which is in dir.
@@ -78,7 +95,7 @@ func (t tree) planDatabase(ctx context.Context, dir liveDir, dest destination, r
 		case !wasJournal:
 			return plan, t.refuseMix(dest, "the journal "+shell.EscapePath(name)+" beside it is from another time, and would corrupt it")
 		case !isTaken && !dest.Exists:
-			plan.along = append(plan.along, stored)
+			plan.along = append(plan.along, companion{stored, shell.UnescapePath(dest.name) + suffix})
 			plan.warning = "the last changes of this database are in " + shell.EscapePath(name) + ", which comes with it; keep the two together"
 		default:
 			isSame, err := live.equals(stored.content(ctx))
@@ -226,16 +243,15 @@ func restoreBesideHint(subject, snapshot, dest string) hint.Hint {
 	return hint.Restore.For(subject).With("--at", snapshot).With("--to", dest+"."+snapshot).Remark("a whole copy beside it")
 }
 
-// restoreJournals restores the journals of a database before the database itself, so that a repetition completes an
-// interrupted restore.
-func (r *restoring) restoreJournals(ctx context.Context, journals []tree) error {
+// restoreCompanions restores them before the file itself, so that a repetition completes an interrupted restore.
+func (r *restoring) restoreCompanions(ctx context.Context, companions []companion) error {
 	name := shell.UnescapePath(r.dest.name)
-	for _, journal := range journals {
-		if err := r.restoreBeside(ctx, journal, name+strings.TrimPrefix(journal.history.path, r.history.path)); err != nil {
+	for _, one := range companions {
+		if err := r.restoreBeside(ctx, one.tree, one.to); err != nil {
 			return err
 		}
 	}
-	if len(journals) == 0 || r.dest.MissingParents == 0 {
+	if len(companions) == 0 || r.dest.MissingParents == 0 {
 		return nil
 	}
 	dest, err := r.browser.openDestination(name) // its parents exist now

@@ -3,6 +3,7 @@ package browse
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"maps"
 	"path"
@@ -48,7 +49,8 @@ func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start 
 		for _, warning := range append(t.knownWarnings(), phrase.Each(t.journalWarnings(ctx))...) {
 			a.WarningLines += shell.Plain(warning.String()) + "\n"
 		}
-		if t.root.Entry.IsRegular() {
+		if e := t.root.Entry; e.IsRegular() {
+			a.Version = fmt.Sprintf("%s-%d-%d.%d", t.root.snapshot.origin, e.Size, e.Modified.Sec, e.Modified.Nsec)
 			return struct{}{}, t.copyContent(ctx, start(a))
 		}
 		a.Name += ".tar"
@@ -60,6 +62,9 @@ func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start 
 
 func (s selection) copyContent(ctx context.Context, w io.Writer) error {
 	content := filetree.NewContent(w)
+	if resumed, canResume := w.(fileapi.Resumer); canResume {
+		content.SkipTo(resumed.Have())
+	}
 	if _, err := s.fetch(ctx, content, ctx.Err, nil); err != nil {
 		return err
 	}

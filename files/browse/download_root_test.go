@@ -23,7 +23,7 @@ func TestDownload_UnpacksWithRealPrograms(t *testing.T) {
 		ln holes holes-again; truncate -s 9M only-hole; truncate -s 2M late; echo end >>late
 		mknod device c 4000 1000000; mkfifo fifo; touch -d '1960-01-01 00:00:00' old; chown 3000000000:3000000001 old`)
 	got := httptest.NewRecorder()
-	if err := control.ServeDownload(t.Context(), got, fileapi.DownloadFile{Path: "photos/d"}, f.Download); err != nil {
+	if err := control.ServeDownload(got, get(t), fileapi.DownloadFile{Path: "photos/d"}, f.Download); err != nil {
 		t.Fatal(err)
 	}
 	if got.Body.Len() > 1<<20 {
@@ -54,7 +54,7 @@ func TestDownload_NamesNestedSubvolumeWithoutCopy(t *testing.T) {
 	f := newFixture(t)
 	f.addSnapshot(l.pool.Path() + "/s")
 	got := httptest.NewRecorder()
-	if err := control.ServeDownload(t.Context(), got, fileapi.DownloadFile{Path: "photos"}, f.Download); err != nil {
+	if err := control.ServeDownload(got, get(t), fileapi.DownloadFile{Path: "photos"}, f.Download); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(f.dir+"/photos.tar", got.Body.Bytes(), 0o600); err != nil {

@@ -87,7 +87,7 @@ func (b *Browser) Find(ctx context.Context, req fileapi.FindFiles) (fileapi.File
 		if req.Words {
 			q.Words = words.below(h.share.Path)
 		} else {
-			q.Pattern = shell.UnescapePath(req.Pattern)
+			q.Pattern = parsePattern(req.Pattern)
 		}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err == nil {

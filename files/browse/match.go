@@ -2,17 +2,34 @@ package browse
 
 import (
 	"path"
+	"regexp"
 	"strings"
 	"unicode"
 
 	"golang.org/x/text/cases"
+	"golang.org/x/text/runes"
 	"golang.org/x/text/unicode/norm"
+
+	"btrmesh/internal/shell"
 )
 
 var (
 	literalBrackets = strings.NewReplacer(`[`, `\[`, `]`, `\]`, `\`, `\\`)
-	lookAlikes      = strings.NewReplacer("ı", "i", "’", "'", "‘", "'", "“", `"`, "”", `"`, "–", "-", "—", "-")
+	lookAlikes      = strings.NewReplacer(
+		"ı", "i", "ø", "o", "ł", "l", "đ", "d", "’", "'", "‘", "'", "“", `"`, "”", `"`, "–", "-", "—", "-",
+		// A Mac sends these characters to an SMB server in their place.
+		"\uf020", `"`, "\uf021", "*", "\uf022", ":", "\uf023", "<", "\uf024", ">", "\uf025", "?", "\uf027", "|", "\uf028", " ", "\uf029", ".",
+	)
+	// accents are the marks on Latin, Greek and Cyrillic letters. Those of other scripts change a word.
+	accents = &unicode.RangeTable{R16: []unicode.Range16{{Lo: 0x0300, Hi: 0x036f, Stride: 1}}}
+	// windowsSeparator is a backslash that does not escape a special character of a glob.
+	windowsSeparator = regexp.MustCompile(`\\([^*?\[\]\\])`)
 )
+
+// parsePattern reads a user's pattern, which may be a path as Windows shows it.
+func parsePattern(text string) string {
+	return windowsSeparator.ReplaceAllString(shell.UnescapePath(text), "/$1")
+}
 
 // matcher returns a function that tests a path against a pattern. A pattern with a slash applies
 // to the whole path, and any other to the last element. It matches as a part of the name, as a glob, or as a glob whose
@@ -46,12 +63,13 @@ func matchesGlob(glob, name string) bool {
 }
 
 // searchForms returns two lower-case forms of text. composed has one character for each letter, as ? and [ ] need. folded
-// is equal for the spellings that a reader takes for the same, such as the accents and narrow spaces that macOS writes.
+// is equal for the spellings that a reader takes for the same, with or without accents, or with the narrow spaces of macOS.
 func searchForms(text string) (composed, folded string) {
 	if !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII }) {
 		lower := strings.ToLower(text)
-		return lower, lower
+		return lower, strings.ReplaceAll(lower, `\`, "/")
 	}
 	composed = strings.ToLower(norm.NFC.String(text))
-	return composed, lookAlikes.Replace(cases.Fold().String(norm.NFKD.String(composed)))
+	bare := runes.Remove(runes.In(accents)).String(norm.NFKD.String(composed))
+	return composed, strings.ReplaceAll(lookAlikes.Replace(cases.Fold().String(bare)), `\`, "/")
 }

@@ -54,6 +54,9 @@ type refilling struct {
 	hints     hint.List // for the databases among the failures
 	hasDamage bool      // a failure is due to unreadable data
 
+	selected   filetree.Scope  // see selectPaths
+	unrestored map[string]bool // the paths in req.Only of which nothing has returned
+
 	pending pending
 	created map[string]bool  // the directories that batches have added
 	waiting map[string]found // the missing directories among split, which come with their first entry
@@ -79,6 +82,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	f.created = map[string]bool{}
 	f.waiting = map[string]found{}
 	f.pending = newPending()
+	f.selectPaths()
 	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
 	h := r.history
 	snapshots := h.currentSince(r.status.SinceAt, h.finishedSnapshots())
@@ -91,10 +95,11 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	} else if len(snapshots) > 1 {
 		parts = slices.Concat(r.parts, h.parts(snapshots, true, nesting.Options{AcceptDamage: true}))
 	}
+	f.boundaries = r.boundariesOf(parts)
+	parts = seq.Filter(parts, func(p *part) bool { return f.selected.Touches(p.Path) })
 	deleted := seq.Filter(parts, func(p *part) bool {
 		return p.State == nesting.Found && req.To == "" && !h.hasEntryFor(p) && h.newPathOf(p) == ""
 	})
-	f.boundaries = r.boundariesOf(parts)
 	for _, rejected := range []bool{false, true} {
 		if err := f.visitAll(ctx, h, ".", f.filter(h, snapshots, rejected)); err != nil {
 			return err
@@ -111,7 +116,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	for _, p := range seq.Filter(deleted, h.hasDirectoryFor) {
 		f.warn(h.becameDirectory(p))
 	}
-	if req.At == "" {
+	if req.At == "" && len(req.Only) == 0 {
 		h.needAll()
 	}
 	return f.finish()
@@ -209,7 +214,7 @@ func (f *refilling) visit(ctx context.Context, e found) error {
 	if slices.Contains(f.browser.Pools, shell.UnescapePath(f.dest.name)) && nesting.Contains(btrfs.DirName, rel) {
 		return nil // no snapshot of a pool's top has it, unless its holder lies
 	}
-	if _, isPending := f.pending.byName[e.name]; isPending {
+	if _, isPending := f.pending.byName[e.name]; isPending || !f.selected.Touches(e.name) {
 		return nil
 	}
 	dest, err := f.spelling.open(rel)
@@ -252,6 +257,7 @@ func (f *refilling) isWanted(ctx context.Context, e found, dest *filetree.Destin
 		f.warn(phrase.Sprintf("%s is no longer a directory, so its former contents were not restored", shell.EscapePath(f.relative(e.name))))
 	case dest.Exists, f.passed[e.name] != nil, f.skipsAsMoved(e.name):
 	case !hasParent: // that stands for its contents
+	case !e.Entry.IsDir() && !f.selected.Contains(e.name): // it was a directory when it had the selected paths
 	case e.history.wasGoneBefore(ctx, e.sighting, f.status.SinceAt):
 	case f.split[e.name] && e.Entry.IsDir():
 		return true
@@ -268,6 +274,7 @@ func (f *refilling) isWanted(ctx context.Context, e found, dest *filetree.Destin
 
 // noteFound adds a restored entry to the result.
 func (f *refilling) noteFound(ctx context.Context, e found) {
+	f.noteSelected(e)
 	f.noteRestored(e.name, f.spelling.stored(f.relative(e.name)), e.snapshot, e.history.missedAt(ctx, e.Entry.Path, e.snapshot))
 }
 

@@ -69,6 +69,9 @@ func (f *refilling) fitsBatch(e found, dest *filetree.Destination) bool {
 	if e.walk == nil {
 		return false
 	}
+	if _, lacksSubvolume := f.waiting[e.walk.at]; lacksSubvolume {
+		return false
+	}
 	rel := f.relative(e.name)
 	isResumable := e.holder.Remote && e.Entry.Size >= filetree.MinKeptSize
 	isRenamed := f.spelling.stored(rel) != rel

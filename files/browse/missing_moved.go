@@ -24,7 +24,7 @@ func (f *refilling) noteMoves(ctx context.Context, h *history, at string, snapsh
 		return err
 	}
 	for _, s := range missing {
-		if s = s.withPrefix(at); s.movedTo != "" {
+		if s = s.withPrefix(at); s.movedTo != "" && f.selected.Touches(s.Entry.Path) {
 			f.noteMove(s.Entry.Path, s.movedTo)
 		}
 	}

@@ -2,9 +2,12 @@ package browse
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
@@ -133,5 +136,87 @@ func TestRestore_UsesUnfinishedSnapshotOnlyByName(t *testing.T) {
 	err = f.restore(t.Context(), fileapi.RestoreFile{Path: "photos"})
 	if got := f.shell(f.share, "ls; cat file"); err != nil || got != "file whole" {
 		t.Errorf("the missing files are %q, %v", got, err)
+	}
+}
+
+// counting counts the queries that read files or look them up.
+type counting struct {
+	Store
+	queries int
+}
+
+func (s *counting) Stat(ctx context.Context, q StatQuery) ([]Match, error) {
+	s.queries++
+	return s.Store.Stat(ctx, q)
+}
+
+func (s *counting) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error {
+	s.queries++
+	return s.Store.Read(ctx, q, sink)
+}
+
+func TestRestore_MissingReadsEachSnapshotOnce(t *testing.T) {
+	const create = "for n in $(seq %d); do mkdir -p $((n %% 7)); echo $n >$((n %% 7))/$n; done"
+	f := newFixture(t, fmt.Sprintf(create, 200), fmt.Sprintf(create, 100))
+	f.shell(f.share, fmt.Sprintf(create, 3))
+	store := &counting{Store: f.local}
+	f.stores = []Store{store}
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos"})
+	if got, want := f.shell(f.share, listFiles), f.shell(f.dirs[btrfs.UUID{1}], listFiles); err != nil || got != want || store.queries > 5 {
+		t.Errorf("%d queries restored %s, %v", store.queries, got, err)
+	}
+}
+
+// forgetful leaves the last entry out of each batch.
+type forgetful struct{ Store }
+
+func (s forgetful) Read(ctx context.Context, q ReadQuery, sink filetree.Sink) error {
+	q.Each = q.Each[:max(0, len(q.Each)-1)]
+	return s.Store.Read(ctx, q, sink)
+}
+
+func TestRestore_MissingNoticesIncompleteStream(t *testing.T) {
+	f := newFixture(t, "mkdir d; echo 1 | tee a d/b d/c")
+	f.stores = []Store{forgetful{f.local}}
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos"})
+	if got := f.shell(f.share, listFiles); err != nil || got != "./a=1 ./d/b=1 ./d/c=1" {
+		t.Errorf("restored %s, %v", got, err)
+	}
+}
+
+func TestRestore_MissingKeepsTheTimesOfFoldersThatItCreates(t *testing.T) {
+	f := newFixture(t, "mkdir -p d/e; touch d/e/old d/old", "mkdir -p d/e; touch d/e/new; touch -d @1000 d/e d")
+	for _, path := range []string{"photos", "photos/d"} {
+		err := f.restore(t.Context(), fileapi.RestoreFile{Path: path})
+		if got := f.shell(f.share, "stat -c %Y d d/e; ls d/e; rm -r d"); err != nil || got != "1000 1000 new old" {
+			t.Errorf("%s: restored %s, %v", path, got, err)
+		}
+	}
+}
+
+func TestRestore_SelectionBringsOnlyItsPaths(t *testing.T) {
+	f := newFixture(t, "mkdir -p d/e other; echo 1 | tee a b d/c d/f d/e/g other/h present")
+	f.shell(f.share, "echo mine >present")
+	var result fileapi.FileRestore
+	req := fileapi.RestoreFile{Path: "photos", Only: []string{"a", "d/c", "d/e", "present"}}
+	err := f.Restore(t.Context(), req, func(r fileapi.FileRestore) error {
+		result = r
+		return nil
+	})
+	got := f.shell(f.share, "ls; "+listFiles)
+	if err != nil || got != "a d present ./a=1 ./d/c=1 ./d/e/g=1 ./present=mine" || result.SelectedPaths != 3 {
+		t.Errorf("restored %d: %s, %v", result.SelectedPaths, got, err)
+	}
+}
+
+func TestRestore_FileBringsTheTagsOfAMac(t *testing.T) {
+	f := newFixture(t, "mkdir trip; echo photo >trip/1.jpg; echo tags >trip/._1.jpg")
+	for _, to := range []string{"", f.share + "/copy.jpg"} {
+		if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/trip/1.jpg", To: to}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := f.shell(f.share, "cat trip/._1.jpg trip/1.jpg ._copy.jpg copy.jpg"); got != "tags photo tags photo" {
+		t.Errorf("restored %s", got)
 	}
 }

@@ -32,7 +32,7 @@ type snapshotInode struct {
 }
 
 type linkable struct {
-	snapshotCopy
+	snapshot *snapshot
 	path     string
 	isLinked bool
 }
@@ -59,7 +59,7 @@ func (l *linkFinder) find(ctx context.Context, seen sighting) *hardLink {
 }
 
 func linkableOf(s sighting) linkable {
-	return linkable{snapshotCopy{s.holder, s.snapshot}, s.Entry.Path, s.Entry.Linked}
+	return linkable{s.snapshot, s.Entry.Path, s.Entry.Linked}
 }
 
 // remember makes a file a first name.
@@ -90,11 +90,13 @@ func (l *linkFinder) inOtherSnapshot(ctx context.Context, seen sighting) string 
 	return ""
 }
 
-// isSameFile asks the holder of the older name, because the IDs of two holders differ.
+// isSameFile asks a holder of both snapshots, because the IDs of two holders differ.
 func (l *linkFinder) isSameFile(ctx context.Context, older, newer linkable) bool {
-	if !older.holder.has(newer.snapshot) {
-		return false
+	for _, at := range older.snapshot.holders {
+		if at.hasAll(older.snapshot) && at.hasAll(newer.snapshot) {
+			then, wasThere := l.history.keysIn(ctx, at, older.snapshot, []string{older.path})[older.path]
+			return wasThere && then == l.history.keysIn(ctx, at, newer.snapshot, []string{newer.path})[newer.path]
+		}
 	}
-	then, wasThere := l.history.keysIn(ctx, older.holder, older.snapshot, []string{older.path})[older.path]
-	return wasThere && then == l.history.keysIn(ctx, older.holder, newer.snapshot, []string{newer.path})[newer.path]
+	return false
 }

@@ -41,7 +41,14 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	if err != nil {
 		return err
 	}
-	t, err := h.selectTree(ctx, req.At, accept)
+	if req.SkipMoved != nil && *req.SkipMoved && req.Overwrite {
+		return problem.BadFlags("--skip-moved selects among the missing files of a folder, so it excludes --overwrite.")
+	}
+	ofTree := accept
+	if len(req.Only) > 0 { // the rest of the directory does not matter
+		ofTree = tolerance{missing: true, damage: true}
+	}
+	t, err := h.selectTree(ctx, req.At, ofTree)
 	if err != nil {
 		return h.suggestNamesake(ctx, err, req.At, func(subject string) hint.Hint { return h.restoreCommandFor(subject, req) })
 	}
@@ -63,6 +70,9 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	}
 	isDone := unchanged || journals.inPlace
 	missingOnly := dest.IsDir && !req.Overwrite
+	if len(req.Only) > 0 && !missingOnly {
+		return fail.BadDestination(dest.name, "a selection needs a directory that exists")
+	}
 	overwrites := dest.Exists && !missingOnly && !isDone
 	if overwrites && !req.Overwrite {
 		return fail.FileExists(dest.name)
@@ -117,7 +127,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	case missingOnly:
 		err = r.restoreMissing(ctx, req)
 	case !req.DryRun && !isDone:
-		if err = r.restoreJournals(ctx, journals.along); err == nil {
+		if err = r.restoreCompanions(ctx, journals.along); err == nil {
 			err = r.run(ctx)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"btrmesh/internal/problem"
-	"btrmesh/internal/shell"
 )
 
 // maxWords limits the words of a search.
@@ -21,7 +20,7 @@ type Words struct {
 
 // parseWords reads a user's text.
 func parseWords(text string) (Words, error) {
-	w := Words{Text: strings.Join(strings.Fields(shell.UnescapePath(text)), " ")}
+	w := Words{Text: strings.Join(strings.Fields(parsePattern(text)), " ")}
 	if w.Text == "" || !w.isValid() {
 		return Words{}, problem.Usage("a search needs between 1 and %d words.", maxWords)
 	}

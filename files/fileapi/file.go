@@ -106,14 +106,17 @@ type RestoreFile struct {
 	Force bool `json:"force,omitempty"`
 	// Since selects the missing entries that may have been deleted after a time or snapshot. It excludes At and Overwrite.
 	Since string `json:"since,omitempty"`
-	// SkipMoved leaves out the missing entries that have only moved within the live share. The default is true.
+	// SkipMoved leaves out the missing entries that have only moved within the live share. The default is true, unless
+	// Overwrite is set.
 	SkipMoved *bool `json:"skip_moved,omitempty"`
+	// Only selects some missing entries of the directory Path, with their contents. The paths are relative to it.
+	Only []string `json:"-"`
 	Tolerance
 	Bandwidth
 }
 
 // SkipsMoved returns SkipMoved or its default.
-func (r RestoreFile) SkipsMoved() bool { return r.SkipMoved == nil || *r.SkipMoved }
+func (r RestoreFile) SkipsMoved() bool { return !r.Overwrite && (r.SkipMoved == nil || *r.SkipMoved) }
 
 // IsDry reports whether the request is a dry run.
 func (r RestoreFile) IsDry() bool { return r.DryRun }
@@ -236,6 +239,8 @@ type FileRestore struct {
 	MissingOnly  bool     `json:"missing_only,omitempty"`  // To exists, and only its missing entries are restored
 	MissingPaths int64    `json:"missing_paths,omitempty"` // the number of those; a directory stands for its contents
 	Missing      []string `json:"missing,omitempty"`       // the first 20 of them, relative to To
+
+	SelectedPaths int64 `json:"-"` // those in Only of which something was restored
 
 	SinceAt   time.Time  `json:"since_at,omitzero"`   // earlier deletions are not reversed
 	Deletions []Deletion `json:"deletions,omitempty"` // the missing paths, last deleted first; absent if At was given

@@ -14,3 +14,15 @@ func (r FileRestores) CanUndo() bool {
 	isSaved := func(one FileRestore) bool { return one.SavedSnapshot != "" && !one.MissingOnly }
 	return slices.ContainsFunc(r.Restored, isSaved) || (r.Unfinished != nil && isSaved(*r.Unfinished))
 }
+
+// Count returns the number of requested paths that were restored.
+func (r FileRestores) Count() (count int64) {
+	for _, one := range r.Restored {
+		if one.MissingOnly && one.SelectedPaths > 0 {
+			count += one.SelectedPaths
+		} else if !one.MissingOnly || one.MissingPaths > 0 {
+			count++
+		}
+	}
+	return count
+}

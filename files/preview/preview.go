@@ -45,14 +45,25 @@ var (
 	ErrTooLarge = errors.New("too large for a preview")
 )
 
-// Size is the length in pixels of the longer side of a preview. Smaller pictures are not enlarged.
+// Size is a kind of preview.
 type Size int
 
-// The sizes of previews.
+// The kinds of previews.
 const (
-	Thumbnail Size = 320
-	Screen    Size = 1600
+	// Thumbnail may be the one that a camera has embedded. Editors keep that, so it can show another version of the picture.
+	Thumbnail Size = iota
+	// ExactThumbnail is always made from the picture itself.
+	ExactThumbnail
+	Screen
 )
+
+// pixels returns the length of the longer side. Smaller pictures are not enlarged.
+func (s Size) pixels() int {
+	if s == Screen {
+		return 1600
+	}
+	return 320
+}
 
 // Picture is an encoded preview.
 type Picture struct {
@@ -64,12 +75,17 @@ type Picture struct {
 type Renderer struct {
 	files  *semaphore.Weighted
 	memory *semaphore.Weighted
-	recent *lru.Cache[Info, Picture] // thumbnails by the Info of their files
+	recent *lru.Cache[thumbnailKey, Picture]
+}
+
+type thumbnailKey struct {
+	Info
+	size Size
 }
 
 // NewRenderer returns an idle Renderer.
 func NewRenderer() *Renderer {
-	recent, _ := lru.New[Info, Picture](maxRecent) // fails only for a size below 1
+	recent, _ := lru.New[thumbnailKey, Picture](maxRecent) // fails only for a size below 1
 	return &Renderer{files: semaphore.NewWeighted(maxOpenFiles), memory: semaphore.NewWeighted(maxMemoryBytes), recent: recent}
 }
 
@@ -86,8 +102,9 @@ func (r *Renderer) Picture(ctx context.Context, source Source, size Size) (Pictu
 		return Picture{}, err
 	}
 	defer f.close()
-	isRemembered := size == Thumbnail && f.Version != ""
-	if picture, isKnown := r.recent.Get(f.Info); isKnown && isRemembered {
+	isRemembered := size != Screen && f.Version != ""
+	key := thumbnailKey{f.Info, size}
+	if picture, isKnown := r.recent.Get(key); isKnown && isRemembered {
 		return picture, nil
 	}
 	small, err := r.reduce(ctx, f, size)
@@ -99,7 +116,7 @@ func (r *Renderer) Picture(ctx context.Context, source Source, size Size) (Pictu
 		return Picture{}, err
 	}
 	if isRemembered && len(picture.Data) <= maxRecentBytes {
-		r.recent.Add(f.Info, picture)
+		r.recent.Add(key, picture)
 	}
 	return picture, nil
 }

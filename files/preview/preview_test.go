@@ -206,6 +206,9 @@ func TestRenderer_ReadsOnlyTheHeadForAnEmbeddedThumbnail(t *testing.T) {
 	if got := describe(t, with(previewtest.JPEG(letterboxed)).source, Screen); !strings.HasPrefix(got, "jpeg 800x1600") {
 		t.Errorf("the large preview is %s", got)
 	}
+	if got := describe(t, with(previewtest.JPEG(letterboxed)).source, ExactThumbnail); !strings.HasPrefix(got, "jpeg 160x320") {
+		t.Errorf("the exact thumbnail is %s", got)
+	}
 	for name, thumbnail := range map[string][]byte{
 		"broken":   previewtest.JPEG(letterboxed)[:700],
 		"tiny":     previewtest.JPEG(quarters(16, 8, red)),

@@ -38,7 +38,7 @@ func shrink(ctx context.Context, picture image.Image, area image.Rectangle, limi
 		return nil, ErrFormat
 	}
 	side := max(area.Dx(), area.Dy())
-	newSide := min(side, int(limit))
+	newSide := min(side, limit.pixels())
 	size := image.Pt(max(1, area.Dx()*newSide/side), max(1, area.Dy()*newSide/side))
 	samples := min(maxSamples, (side+2*newSide-1)/(2*newSide)) // each blends two pixels per side
 

@@ -45,6 +45,7 @@ func (s *Server) routes() http.Handler {
 	open.Handle("/", s.loggedIn(closed))
 	closed.HandleFunc("GET /files/download", s.download)
 	closed.HandleFunc("GET "+thumbnailPath, s.picture(preview.Thumbnail))
+	closed.HandleFunc("GET "+exactPath, s.picture(preview.ExactThumbnail))
 	closed.HandleFunc("GET "+picturePath, s.picture(preview.Screen))
 	closed.HandleFunc("GET /export", s.export)
 	closed.HandleFunc("GET /events", s.events)

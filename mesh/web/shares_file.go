@@ -171,7 +171,7 @@ func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	at := locationOf(r)
 	disableProxyBuffering(w)
 	req := fileapi.DownloadFile{Path: at.address(), At: at.At, AllowMissing: r.FormValue("allow_missing") == "true"}
-	err := control.ServeDownload(r.Context(), w, req, s.API.DownloadFile)
+	err := control.ServeDownload(w, r, req, s.API.DownloadFile)
 	if err == nil {
 		return
 	}

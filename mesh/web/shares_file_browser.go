@@ -72,6 +72,7 @@ type fileRow struct {
 
 	RestoreURL string // empty if it did not exist then, or has only moved
 	IsDirect   bool   // it replaces nothing, so the restore needs no form
+	SelectAt   string // the restore point for a selection; empty for the last version of a deleted file
 }
 
 // Key identifies the row, so that a live update cannot move a tick to another file or restore point.
@@ -223,6 +224,9 @@ func (b fileBrowser) rowOf(dir string, file fileapi.File, snapshot string, since
 	}
 	row.RestoreURL = b.url(query...)
 	row.IsDirect = b.IsLive() && since == fileapi.FileDeleted
+	if b.Snapshot != nil || b.Changed || since != fileapi.FileDeleted {
+		row.SelectAt = row.At
+	}
 	return row
 }
 

@@ -67,7 +67,7 @@ func (s *Server) restoreFile(r *http.Request) (*form.Form, error) {
 		Title: "Restore " + path.Base(name), Button: "Restore", Intro: []phrase.Text{phrase.Of(intro)},
 		Fields: fields,
 		Submit: func(ctx context.Context) (form.Outcome, error) {
-			req.SkipMoved = new(!withMoved)
+			req.SkipMoved = new(!withMoved && !req.Overwrite)
 			check := req
 			check.DryRun = true // reports a bad destination in the form, however slow the copies are
 			if err := s.checkRestore(ctx, check); err != nil {
@@ -156,22 +156,39 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 	count := s.locale().Count(int64(len(files)), "item")
 	restore := func(ctx context.Context, j *job) (form.Outcome, error) {
 		defer s.searches.forget()
-		var reqs []fileapi.RestoreFile
-		for _, file := range files {
-			reqs = append(reqs, fileapi.RestoreFile{Path: file.address(), At: file.At, Overwrite: overwrite, Bandwidth: bandwidth})
-		}
-		result, err := s.API.RestoreFiles(ctx, reqs, j.bytes.Store)
+		result, err := s.API.RestoreFiles(ctx, restoresOf(files, overwrite, bandwidth), j.bytes.Store)
 		details := s.locale().describeRestores(result)
 		if err != nil {
 			return form.Outcome{Files: details}, err
 		}
-		return form.Outcome{Notice: phrase.Sprintf("Restored %s of %s", s.locale().Number(int64(len(result.Restored))), count), Files: details}, nil
+		return form.Outcome{Notice: phrase.Sprintf("Restored %s of %s", s.locale().Number(result.Count()), count), Files: details}, nil
 	}
 	return &form.Form{
 		Title: "Restore " + count, Button: "Restore", Fields: []*form.Field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
 		Intro:  phrase.Each(append(intro, "Each goes to its original place. Files that exist stay as they are unless you choose to overwrite.")),
 		Submit: func(ctx context.Context) (form.Outcome, error) { return s.jobs.run(ctx, "Restoring "+count, restore) },
 	}, nil
+}
+
+// restoresOf returns the requests for some files of one share. The missing files of a restore point need only one.
+func restoresOf(files []location, overwrite bool, bandwidth fileapi.Bandwidth) (reqs []fileapi.RestoreFile) {
+	paths := map[string][]string{}
+	for _, file := range files {
+		paths[file.At] = append(paths[file.At], file.Path)
+	}
+	for _, file := range files {
+		req := fileapi.RestoreFile{Path: file.address(), At: file.At, Overwrite: overwrite, Bandwidth: bandwidth}
+		together, isDue := paths[file.At]
+		if !overwrite && len(together) > 1 {
+			req.Path = file.In("", "").address()
+			req.Only = together
+			delete(paths, file.At)
+		}
+		if isDue {
+			reqs = append(reqs, req)
+		}
+	}
+	return reqs
 }
 
 // describeSelection returns one sentence for each restore point that files come from.
@@ -193,7 +210,9 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 		if file.At != "" {
 			origin = "the restore point of " + s.locale().When(list.At.TakenAt)
 		}
-		sentences = append(sentences, "This restores "+strings.Join(names[file.At], ", ")+" from "+origin+".")
+		const maxNames = 20
+		all := names[file.At]
+		sentences = append(sentences, "This restores "+say.SomePaths(all[:min(len(all), maxNames)], int64(len(all)))+" from "+origin+".")
 	}
 	return sentences, nil
 }

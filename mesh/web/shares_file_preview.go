@@ -12,6 +12,7 @@ import (
 // The routes of previews, and the picture that stands in for a missing one.
 const (
 	thumbnailPath = "/files/thumbnail"
+	exactPath     = "/files/exact-thumbnail"
 	picturePath   = "/files/picture"
 	viewPath      = "/files/view"
 	noPreviewPath = "/no-preview.svg"
@@ -22,6 +23,15 @@ func (l location) IsPicture() bool { return preview.KindOf(l.Path) == preview.Ki
 
 // ThumbnailURL returns the address of a small copy of the picture at l.
 func (l location) ThumbnailURL() string { return l.URL(thumbnailPath) }
+
+// versionPicture is a picture that the owner compares with its other versions.
+type versionPicture struct{ location }
+
+// AsVersion returns l with a thumbnail that cannot show another version.
+func (l location) AsVersion() versionPicture { return versionPicture{l} }
+
+// ThumbnailURL is like that of a location.
+func (v versionPicture) ThumbnailURL() string { return v.URL(exactPath) }
 
 // PictureURL returns the address of a copy of the picture at l that fills a screen.
 func (l location) PictureURL() string { return l.URL(picturePath) }

@@ -159,6 +159,11 @@ func TestVault_CleansUp(t *testing.T) {
 }
 
 //test:long
+func TestRestore_ChecksBothToolsAndCleansUp(t *testing.T) {
+	wantRows(t, "restore -runs 1 -scale 0.1 -only links", " pool ", " NAS ", " vault ", " REST ", " rsync ", " restic ")
+}
+
+//test:long
 func TestLarge_ChecksEveryJobAndCleansUp(t *testing.T) {
 	wantRows(t, "large -runs 1 -scale 0.005", "\nrestore SHARE --since ", "\npage: the rollback form ", "\nfailback ", "\nsync of one changed file ")
 }

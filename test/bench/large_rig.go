@@ -126,7 +126,7 @@ func (r *largeRig) counters(ctx context.Context) (jobCost, error) {
 	}
 	total := jobCost{cpu: used.source + used.target}
 	for _, disk := range r.disks() {
-		reads, err := disk.reads(ctx)
+		reads, err := disk.requests(ctx, readRequests)
 		if err != nil {
 			return jobCost{}, err
 		}

@@ -6,6 +6,7 @@
 //	sudo go run ./test/bench round       50 shares of which 5 changed, versus btrbk
 //	sudo go run ./test/bench wan         the same over a lossy, high-latency link
 //	sudo go run ./test/bench vault       a vault on a server with 50 ms per request, versus restic
+//	sudo go run ./test/bench restore     missing files from the pool, a NAS and a vault, versus rsync and restic
 //	sudo go run ./test/bench disks       copies and verification on modelled spinning disks, versus restic and scrub
 //	sudo go run ./test/bench delta       traffic for rewritten files, versus rsync
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
@@ -39,8 +40,8 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|vault|disks|wan|delta|fanout|growth|large|pictures|deleted|policy|idle|starve " +
-			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
+		const synopsis = "usage: bench receive|transfer|round|vault|restore|disks|wan|delta|fanout|growth|large|pictures|deleted|policy|" +
+			"idle|starve [-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
 	}
@@ -78,6 +79,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchTransfer
 	case "vault":
 		return benchVault
+	case "restore":
+		return benchRestore
 	case "disks":
 		return benchDisks
 	case "round":
@@ -128,7 +131,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f := flag.NewFlagSet("bench "+args[0], flag.ContinueOnError)
 	f.SetOutput(stderr)
 	runs := 5
-	if args[0] == "large" || args[0] == "disks" || args[0] == "pictures" {
+	if slices.Contains([]string{"large", "disks", "pictures", "restore"}, args[0]) {
 		runs = 3
 	}
 	f.IntVar(&o.runs, "runs", runs, "measure everything `N` times")
@@ -145,7 +148,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	if args[0] == "transfer" {
 		f.StringVar(&o.release, "release", "", "also measure the btrmesh of `COMMIT`")
 	}
-	if args[0] == "disks" {
+	if args[0] == "disks" || args[0] == "restore" {
 		f.StringVar(&o.release, "release", "", "measure the btrmesh of `COMMIT` instead")
 	}
 	if args[0] == "idle" {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -103,8 +104,14 @@ func (f *volume) settle(ctx context.Context) error {
 	})
 }
 
-// reads returns the number of read requests that the volume's loop device has completed.
-func (f *volume) reads(ctx context.Context) (int64, error) {
+// The positions of counters in the statistics of a block device; see Documentation/block/stat.rst in Linux.
+const (
+	readRequests  = 0
+	flushRequests = 15
+)
+
+// requests returns the number of requests of one kind that the volume's loop device has completed.
+func (f *volume) requests(ctx context.Context, kind int) (int64, error) {
 	device, err := exec.CommandContext(ctx, "findmnt", "--noheadings", "--output", "SOURCE", f.pool.Path()).Output()
 	if err != nil {
 		return 0, fmt.Errorf("find the device of %s: %w", f.pool.Path(), err)
@@ -113,9 +120,7 @@ func (f *volume) reads(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	var reads int64
-	_, err = fmt.Sscan(string(stat), &reads)
-	return reads, err
+	return strconv.ParseInt(strings.Fields(string(stat))[kind], 10, 64)
 }
 
 // close unmounts and removes the image.

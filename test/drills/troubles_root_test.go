@@ -100,7 +100,7 @@ func (d *drill) loseFileWhileTidying() {
 		d.fail(hintsLeadHome, "the search of all shares missed the file: %v", found)
 	}
 	want := tree{"filed": contentOf("memo"), "tax return": contentOf("tax return")}
-	if d.do(d.live, "restore", desk, "--since", "yesterday", "--skip-moved") && !maps.Equal(d.readTree(desk), want) {
+	if d.do(d.live, "restore", desk, "--since", "yesterday") && !maps.Equal(d.readTree(desk), want) {
 		d.fail(hintsLeadHome, "the restore left %s with the files %v", desk, slices.Sorted(maps.Keys(d.readTree(desk))))
 	}
 	d.must(os.RemoveAll(desk)) // as in loseFolder

@@ -52,7 +52,7 @@ func TestFileFind_SearchesAllSharesByWords(t *testing.T) {
 		t.Errorf("the dry run does not name the moved file:\n%s", out)
 	}
 	a.Refuses(problem.ExitUsage, "excludes --overwrite", "restore", "photos", "--skip-moved", "--overwrite")
-	a.Must("restore", "photos", "--since", "yesterday", "--skip-moved")
+	a.Must("restore", "photos", "--since", "yesterday")
 	f.WantText("album/b", "b\n")
 	f.WantText("taxes/Tax return 2025.pdf", "25\n")
 	f.Shell(`test ! -e memo; test ! -e album/a`)

@@ -89,6 +89,11 @@ func (v *View) markOnline(wall time.Time) {
 	v.seenAt = time.Now()
 }
 
+// IsKnownOffline reports whether the peer has been silent for longer than a request would wait.
+func (v View) IsKnownOffline() bool {
+	return !v.IsAlive() && !v.doubted.IsZero() && time.Since(v.doubted) >= AskTimeout
+}
+
 // IsAlive reports whether the peer's daemon is known to be running.
 func (v View) IsAlive() bool { return v.Online || v.Unreachable }
 

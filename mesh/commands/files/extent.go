@@ -61,7 +61,7 @@ func extentOfSource(tasks []state.Task) browse.Extent {
 func (c *shareIndex) asLastSeen(location browse.Location, ref replicaRef) browse.Location {
 	for _, reported := range c.Inventory.ReportOf(c.Me).Copies {
 		if id := reported.ID; id.Source == ref.Source && id.Pool == ref.Disk && string(id.Key) == ref.Share {
-			writer, _ := c.Inventory.Current().Writer(reported.Route())
+			writer, _ := c.current().Writer(reported.Route())
 			return asTargetOf(writer, location, extentOfCopy(reported))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/certs"
 	"btrmesh/files/browse"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
@@ -35,10 +36,12 @@ type shareIndex struct {
 	mu    sync.Mutex   // the locations of several shares may be listed at once
 	saved []btrfs.UUID // origins of the listed snapshots that were taken only to undo a restore
 	leave []func()     // for the pools that stores use
+
+	attempts map[certs.ID]func() error // see reach
 }
 
 func (svc *Service) newIndex() *shareIndex {
-	return &shareIndex{Service: svc, current: sync.OnceValue(svc.Inventory.Current)}
+	return &shareIndex{Service: svc, current: sync.OnceValue(svc.Inventory.Current), attempts: map[certs.ID]func() error{}}
 }
 
 // ownShare is a share of this appliance. If it is lost, its tasks remain and Path is empty.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -24,6 +25,11 @@ const (
 	listTimeout      = 45 * time.Second // for the list of snapshots; disks may have to spin up
 )
 
+// returnTimeout is enough to connect to a member on the local network.
+const returnTimeout = 200 * time.Millisecond
+
+var errOffline = errors.New("the appliance is offline")
+
 var errUnexpected = fmt.Errorf("%w: the answer does not fit the request", filetree.ErrInvalid)
 
 // remoteStore is a browse.Store on another appliance. It accepts only answers that fit the query.
@@ -36,7 +42,8 @@ type remoteStore struct {
 }
 
 // remoteLocation returns a replica on a member. task names the task of this appliance that writes it, or is "".
-func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef, task string) browse.Location {
+func (c *shareIndex) remoteLocation(holder certs.ID, replica replicaRef, task string) browse.Location {
+	svc := c.Service
 	peer := state.Peer{ID: holder, Name: svc.Peers.NameOf(holder)}
 	location := browse.Location{Appliance: peer.Name, Pool: replica.Pool, Remote: true}
 	if !svc.Members.Has(holder) {
@@ -46,16 +53,42 @@ func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef, task str
 	}
 	store := &remoteStore{
 		replica: replica, limits: svc.Limits.Between(holder, task),
-		reach: func(ctx context.Context) error {
-			_, err := svc.Contact.Ping(ctx, peer)
-			return err
-		},
+		reach: func(ctx context.Context) error { return c.reach(ctx, peer) },
 		exchange: func(ctx context.Context, request []byte, read func(io.Reader) error) error {
 			return svc.Net.ReadFiles(ctx, holder, request, read)
 		},
 	}
 	location.Store = onMember(holder, store)
 	return location
+}
+
+// reach fails unless a member answers. One that is known to be offline gets a single short attempt in a request, in case it
+// has just returned.
+func (c *shareIndex) reach(ctx context.Context, peer state.Peer) error {
+	ping := func(ctx context.Context) error {
+		_, err := c.Contact.Ping(ctx, peer)
+		return err
+	}
+	if !c.Peers.Get(peer.ID).IsKnownOffline() || c.Peers.Connected(peer.ID) {
+		return ping(ctx)
+	}
+	c.mu.Lock()
+	if c.attempts[peer.ID] == nil {
+		c.attempts[peer.ID] = sync.OnceValue(func() error {
+			ctx, cancel := context.WithTimeout(ctx, returnTimeout)
+			defer cancel()
+			if err := ping(ctx); err != nil && ctx.Err() == nil {
+				return err
+			}
+			if !c.Peers.Connected(peer.ID) {
+				return errOffline
+			}
+			return nil
+		})
+	}
+	attempt := c.attempts[peer.ID]
+	c.mu.Unlock()
+	return attempt()
 }
 
 func (r *remoteStore) call(ctx context.Context, req request, handle func(record) error) error {

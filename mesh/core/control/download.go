@@ -1,11 +1,11 @@
 package control
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"mime"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,7 +31,7 @@ func HandleDownload(s *Server, r Route[fileapi.DownloadFile, fileapi.Attachment]
 			err = decode(&req, w, hr)
 		}
 		if err == nil {
-			err = ServeDownload(hr.Context(), w, req, fn)
+			err = ServeDownload(w, hr, req, fn)
 		}
 		if err != nil {
 			s.fail(&responder{w: w}, hr, err)
@@ -42,11 +42,12 @@ func HandleDownload(s *Server, r Route[fileapi.DownloadFile, fileapi.Attachment]
 // ServeDownload streams a download as an attachment. The caller must have checked for Change access. It returns
 // an error only if nothing was written. A later failure aborts the handler, so that the client cannot mistake a
 // truncated download for a complete one.
-func ServeDownload(ctx context.Context, w http.ResponseWriter, req fileapi.DownloadFile, fn fileapi.Downloader) error {
-	ctx, silent := problem.WithSilences(ctx)
+func ServeDownload(w http.ResponseWriter, r *http.Request, req fileapi.DownloadFile, fn fileapi.Downloader) error {
+	ctx, silent := problem.WithSilences(r.Context())
 	body := &attachmentWriter{w: w, silent: silent}
 	err := fn(ctx, req, func(a fileapi.Attachment) io.Writer {
 		body.attachment = a
+		body.offset = resumeOffset(r.Header, a)
 		return body
 	})
 	switch {
@@ -58,13 +59,33 @@ func ServeDownload(ctx context.Context, w http.ResponseWriter, req fileapi.Downl
 	return err
 }
 
+// restOfFile matches the Range with which a client continues a download. Any other gets the whole file, as HTTP allows.
+var restOfFile = regexp.MustCompile(`^bytes=(\d+)-$`)
+
+// resumeOffset returns the number of bytes of a file that the client has.
+func resumeOffset(request http.Header, a fileapi.Attachment) int64 {
+	match := restOfFile.FindStringSubmatch(request.Get("Range"))
+	version := request.Get("If-Range")
+	if match == nil || a.Version == "" || (version != "" && version != entityTag(a)) {
+		return 0
+	}
+	offset, _ := strconv.ParseInt(match[1], 10, 64) // too many digits yield the maximum
+	return min(offset, a.SizeBytes)
+}
+
+func entityTag(a fileapi.Attachment) string { return `"` + a.Version + `"` }
+
 // attachmentWriter delays the headers until the first byte.
 type attachmentWriter struct {
 	w          http.ResponseWriter
 	attachment fileapi.Attachment
 	silent     func() []problem.Silence
 	begun      bool
+	offset     int64 // see resumeOffset
 }
+
+// Have implements fileapi.Resumer.
+func (a *attachmentWriter) Have() int64 { return a.offset }
 
 func (a *attachmentWriter) begin() {
 	a.begun = true
@@ -81,8 +102,21 @@ func (a *attachmentWriter) begin() {
 	for _, warning := range warnings[:min(len(warnings), maxWarningHeaders)] {
 		h.Add("Btrmesh-Warning", fmt.Sprintf("%.200s", toASCII(strings.TrimSuffix(warning, "\n"))))
 	}
-	if a.attachment.SizeBytes >= 0 {
-		h.Set("Content-Length", strconv.FormatInt(a.attachment.SizeBytes, 10))
+	size := a.attachment.SizeBytes
+	if size < 0 {
+		return
+	}
+	h.Set("Content-Length", strconv.FormatInt(size-a.offset, 10))
+	h.Set("Accept-Ranges", "bytes")
+	h.Set("ETag", entityTag(a.attachment))
+	switch a.offset {
+	case 0:
+	case size:
+		h.Set("Content-Range", fmt.Sprintf("bytes */%d", size))
+		a.w.WriteHeader(http.StatusRequestedRangeNotSatisfiable)
+	default:
+		h.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", a.offset, size-1, size))
+		a.w.WriteHeader(http.StatusPartialContent)
 	}
 }
 
