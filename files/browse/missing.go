@@ -166,13 +166,13 @@ func (f *refilling) visitAll(ctx context.Context, h *history, at string, snapsho
 	if len(snapshots) == 0 {
 		return nil
 	}
-	if err := f.noteMoves(ctx, h, at, snapshots); err != nil {
-		return err
-	}
 	scope := everything()
 	if f.writesIntoLive(h, at) {
 		live := &snapshot{}
 		scope = h.scopeOf(ctx, Missing, live, snapshots...)
+		if err := f.noteMoves(ctx, h, at, snapshots, scope); err != nil {
+			return err
+		}
 	}
 	walk := f.newWalk(h, at, snapshots)
 	for c := h.cursorIn(scope, filetree.Range{Dir: h.path, Recursive: true}, snapshots...); ; c.advance() {

@@ -13,12 +13,12 @@ import (
 )
 
 // noteMoves names the missing entries of some snapshots of h that have only moved, and prepares to leave them out if that is
-// requested. at is the place of h's share in the outer one.
-func (f *refilling) noteMoves(ctx context.Context, h *history, at string, snapshots []*snapshot) error {
-	if !f.writesIntoLive(h, at) || f.passesOver(h, snapshots[0]) {
+// requested. at is the place of h's share in the outer one, and scope has the paths that may be missing.
+func (f *refilling) noteMoves(ctx context.Context, h *history, at string, snapshots []*snapshot, scope filetree.Scope) error {
+	if len(scope) == 0 || f.passesOver(h, snapshots[0]) {
 		return nil
 	}
-	q := deletedQuery{Dir: h.path, Recursive: true, limit: maxMovedPaths, findsMoves: true}
+	q := deletedQuery{Dir: h.path, Recursive: true, only: scope, limit: maxMovedPaths, findsMoves: true}
 	missing, err := h.deleted(ctx, snapshots, q)
 	if err != nil {
 		return err
