@@ -388,7 +388,7 @@ func FuzzPicture(f *testing.F) {
 		}
 		decode := map[string]func(io.Reader) (image.Config, error){"image/jpeg": jpeg.DecodeConfig, "image/png": png.DecodeConfig}
 		config, err = decode[result.ContentType](bytes.NewReader(result.Data))
-		if err != nil || max(config.Width, config.Height) > int(Thumbnail) {
+		if err != nil || max(config.Width, config.Height) > Thumbnail.pixels() {
 			t.Errorf("the preview has %dx%d: %v", config.Width, config.Height, err)
 		}
 	})
