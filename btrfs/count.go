@@ -112,7 +112,7 @@ type counter struct {
 	Changes
 	before, after fstree.Tree
 	seen          map[uint64]bool // the hard-linked files of before that were visited, and those to pass over
-	sampler       *sampler        // nil unless the lost files are wanted; the counts are then not exact
+	losses        *lossCounter    // nil unless they are wanted
 }
 
 // passOver marks the files in some directories below a folder of the old tree as visited.
@@ -169,7 +169,7 @@ func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, mat
 	if err := cmp.Or(oldErr, newErr); err != nil {
 		return err
 	}
-	for name, number := range c.sampler.inOrder(oldNames) {
+	for name, number := range c.losses.inOrder(oldNames) {
 		old, oldErr := c.before.FileInode(number)
 		now, newErr := c.after.FileInode(newNames[name])
 		err := cmp.Or(oldErr, newErr, ctx.Err())
@@ -180,7 +180,7 @@ func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, mat
 		case !c.firstVisit(old):
 		case !now.IsRegular() || matched[now.Number]:
 			c.Deleted++
-			err = c.sampler.unlinked(fstree.EntryName{Dir: oldDir, Name: name}, old)
+			err = c.losses.unlinked(ctx, fstree.EntryName{Dir: oldDir, Name: name}, old, now)
 		default:
 			if now.Links > 1 {
 				matched[now.Number] = true
@@ -192,23 +192,23 @@ func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, mat
 			return err
 		}
 	}
-	return c.sampler.finishFolder(ctx, oldDir, newNames, func(name string, _ fstree.FileInode) (bool, error) { return oldNames[name] != 0, nil })
+	existed := func(name string, _ fstree.FileInode) (bool, error) { return oldNames[name] != 0, nil }
+	return c.losses.finishFolder(ctx, oldDir, newNames, existed)
 }
 
 // countRewritten counts a file whose extents differ. If its content is the same, the written bytes are
 // taken off the total.
 func (c *counter) countRewritten(ctx context.Context, old, now fstree.FileInode, written int64) (err error) {
-	if c.sampler != nil {
-		return c.sampler.rewritten(old, now, written)
-	}
 	same := old.Size == now.Size && old.Mtime.Equal(now.Mtime)
 	if same {
-		same, err = c.sameContent(ctx, old, now)
+		if same, err = sameContent(ctx, c.before, c.after, old, now); err != nil {
+			return err
+		}
 	}
 	if same {
 		c.Bytes -= written
-	} else {
-		c.Modified++
+		return nil
 	}
-	return err
+	c.Modified++
+	return c.losses.rewritten(ctx, old, now, written)
 }

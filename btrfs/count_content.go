@@ -13,14 +13,14 @@ import (
 
 // sameContent compares two files of equal size. It skips the ranges that cannot be read in the old one,
 // because replacing those loses nothing.
-func (c *counter) sameContent(ctx context.Context, old, now fstree.FileInode) (bool, error) {
+func sameContent(ctx context.Context, oldTree, newTree fstree.Tree, old, now fstree.FileInode) (bool, error) {
 	const chunk = 128 << 10
-	before, err := c.before.Open(old)
+	before, err := oldTree.Open(old)
 	if err != nil {
 		return false, err
 	}
 	defer before.Close() //nolint:errcheck // opened for reading
-	after, err := c.after.Open(now)
+	after, err := newTree.Open(now)
 	if err != nil {
 		return false, err
 	}

@@ -119,35 +119,34 @@ func (c *counter) countRemoved(ctx context.Context, dir uint64, newNames map[str
 			return err
 		}
 	}
-	return c.sampler.finishFolder(ctx, dir, newNames, func(_ string, file fstree.FileInode) (bool, error) {
-		old, err := c.before.FileInode(file.Number)
-		return old.IsSame(file), err
-	})
+	return c.losses.finishFolder(ctx, dir, newNames, c.losses.hasInodeOf)
 }
 
 // countUnlinked counts an inode that lost a name. successor is the inode that has the name now, or 0.
 func (c *counter) countUnlinked(ctx context.Context, name fstree.EntryName, number, successor uint64) error {
 	old, now, err := c.versions(number)
 	switch {
-	case err != nil || old.IsSame(now): // it has another name
+	case err != nil:
 		return err
+	case old.IsSame(now): // it has another name
+		return c.losses.moved(ctx, name, old, successor)
 	case old.IsDir():
 		return c.countRemoved(ctx, number, nil)
 	case !c.firstVisit(old):
 		return nil
 	}
-	if err := c.sampler.unlinked(name, old); err != nil {
+	replaced, now, err := c.versions(successor)
+	if err != nil {
 		return err
 	}
-	old, now, err = c.versions(successor)
-	savedByRename := now.IsRegular() && now.Links == 1 && !old.IsSame(now)
+	savedByRename := now.IsRegular() && now.Links == 1 && !replaced.IsSame(now)
 	if savedByRename {
 		c.Added--
 		c.Modified++
 	} else {
 		c.Deleted++
 	}
-	return err
+	return c.losses.unlinked(ctx, name, old, now)
 }
 
 // versions returns the inodes that have a number in each tree.

@@ -11,59 +11,18 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/internal/fstree"
-	"btrmesh/btrfs/internal/sys"
 	"btrmesh/internal/scramble"
 )
 
-// SampleChanges compares two snapshots like [Pool.CountChanges], and examines some of the lost files for signs of encryption.
-// It reads at most maxBytes of file data, in pages of 4 KiB. With r.Folder, the paths in the result are relative to that folder.
-//
-// A file that kept its size and modification time counts as lost unless it shares all its extents with the old version,
-// because only reading both could tell.
-func (p *Pool) SampleChanges(ctx context.Context, r CountRequest, maxBytes int64) (_ scramble.Finding, err error) {
-	defer sys.WrapError("sample changes in", r.After.String(), &err)
-	after, afterInfo, err := p.OpenReadOnly(r.After)
-	if err != nil {
-		return scramble.Finding{}, err
-	}
-	defer after.Close() //nolint:errcheck // opened for reading
-	if r.Before.IsZero() {
-		return scramble.Finding{IsConfined: true}, nil
-	}
-	before, beforeInfo, err := p.OpenReadOnly(r.Before)
-	if err != nil {
-		return scramble.Finding{}, err
-	}
-	defer before.Close() //nolint:errcheck // opened for reading
-
-	c := counter{before: fstree.Tree{Root: before, ID: beforeInfo.ID}, after: fstree.Tree{Root: after, ID: afterInfo.ID}}
-	oldTop, err := c.before.InodeAt(cmp.Or(r.Folder, "."))
-	if err != nil {
-		return scramble.Finding{}, err
-	}
-	c.sampler = &sampler{
-		before: newSampledTree(c.before, oldTop.Number), after: newSampledTree(c.after, fstree.RootInode),
-		sample: scramble.NewSample(), deleted: map[uint64][]scramble.File{},
-	}
-	if err := c.compare(ctx, r, beforeInfo, afterInfo); err != nil {
-		return scramble.Finding{}, err
-	}
-	return c.sampler.sample.Examine(ctx, c.sampler.before, c.sampler.after, maxBytes)
-}
-
-// maxPairedFiles bounds the deleted and the new files of one directory that a sampler holds.
+// maxPairedFiles bounds the deleted and the new files of one directory that a sample holds.
 const maxPairedFiles = 100_000
 
-// sampler passes the lost files that a [counter] finds to a sample. Except for rewritten, its methods accept a nil receiver.
-type sampler struct {
-	before, after sampledTree
-	sample        *scramble.Sample
-	deleted       map[uint64][]scramble.File // by directory, until it is finished
-}
+// maxCachedFolders bounds each cache of a [sampledTree].
+const maxCachedFolders = 4096
 
 // inOrder yields the entries of a directory. It sorts them only for a sample, which has to be repeatable.
-func (s *sampler) inOrder(names map[string]uint64) iter.Seq2[string, uint64] {
-	if s == nil {
+func (l *lossCounter) inOrder(names map[string]uint64) iter.Seq2[string, uint64] {
+	if l == nil || l.request.SampleBytes == 0 {
 		return maps.All(names)
 	}
 	return func(yield func(string, uint64) bool) {
@@ -75,77 +34,61 @@ func (s *sampler) inOrder(names map[string]uint64) iter.Seq2[string, uint64] {
 	}
 }
 
-// rewritten records a file whose extents may differ.
-func (s *sampler) rewritten(old, now fstree.FileInode, written int64) error {
-	if old.Size == now.Size && old.Mtime.Equal(now.Mtime) {
-		isShared, err := s.sharesAllData(old, now)
-		if err != nil || isShared {
-			return err
-		}
+// sampleRewritten adds a file with other content to the sample. name is its old one.
+func (l *lossCounter) sampleRewritten(name fstree.EntryName, old, now fstree.FileInode, written int64) error {
+	if l.request.SampleBytes == 0 {
+		return nil
 	}
-	oldFile, err := s.before.describeByNumber(old.Number)
+	oldFile, err := l.before.describeAt(name, fstree.FullInode{FileInode: old})
 	if err != nil {
 		return err
 	}
-	newFile, err := s.after.describeByNumber(now.Number)
+	newFile, err := l.after.describeByNumber(now.Number)
 	if err != nil {
 		return err
 	}
-	s.sample.Rewritten(oldFile, newFile, written)
+	l.sample.Rewritten(oldFile, newFile, written)
 	return nil
 }
 
-func (s *sampler) sharesAllData(old, now fstree.FileInode) (bool, error) {
-	oldData, err := s.before.DataExtents(fstree.FullInode{FileInode: old}, old.Size)
-	if err != nil {
-		return false, err
-	}
-	newData, err := s.after.DataExtents(fstree.FullInode{FileInode: now}, now.Size)
-	if err != nil {
-		return false, err
-	}
-	unshared, _ := fstree.UnsharedRanges(oldData, newData)
-	return len(unshared) == 0, nil
-}
-
-// unlinked records a file that lost its last name.
-func (s *sampler) unlinked(name fstree.EntryName, old fstree.FileInode) error {
-	if s == nil {
+// sampleUnlinked adds a deleted file to the sample, once its folder is finished.
+func (l *lossCounter) sampleUnlinked(name fstree.EntryName, old fstree.FileInode) error {
+	if l.request.SampleBytes == 0 {
 		return nil
 	}
-	file, err := s.before.describeAt(name, fstree.FullInode{FileInode: old})
+	file, err := l.before.describeAt(name, fstree.FullInode{FileInode: old})
 	if err != nil {
 		return err
 	}
-	if len(s.deleted[name.Dir]) < maxPairedFiles {
-		s.deleted[name.Dir] = append(s.deleted[name.Dir], file)
+	if len(l.deleted[name.Dir]) < maxPairedFiles {
+		l.deleted[name.Dir] = append(l.deleted[name.Dir], file)
 	} else {
-		s.sample.Unlinked([]scramble.File{file}, nil)
+		l.sample.Unlinked([]scramble.File{file}, nil)
 	}
 	return nil
 }
 
 // finishFolder records the deleted files of an old directory together with their possible successors. Those are the files
 // in newNames that did not exist before. If newNames is nil, they are in the directory that has the same path now.
-func (s *sampler) finishFolder(
+func (l *lossCounter) finishFolder(
 	ctx context.Context, dir uint64, newNames map[string]uint64, existed func(name string, file fstree.FileInode) (bool, error),
 ) (err error) {
-	if s == nil || len(s.deleted[dir]) == 0 {
+	if l == nil || len(l.deleted[dir]) == 0 {
 		return nil
 	}
-	deleted := s.deleted[dir]
-	delete(s.deleted, dir)
+	deleted := l.deleted[dir]
+	delete(l.deleted, dir)
 	if newNames == nil {
-		if newNames, err = s.namesInReplacement(dir, deleted[0].Folder); err != nil {
+		if newNames, err = l.namesInReplacement(dir); err != nil {
 			return err
 		}
 	}
 	var added []scramble.File
-	for name, number := range s.inOrder(newNames) {
+	for name, number := range l.inOrder(newNames) {
 		if len(added) == maxPairedFiles {
 			break
 		}
-		now, err := s.after.FindInode(number)
+		now, err := l.after.FindInode(number)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -156,23 +99,23 @@ func (s *sampler) finishFolder(
 		if isOld || !now.IsRegular() {
 			continue
 		}
-		file, err := s.after.describeAmong(name, now)
+		file, err := l.after.describeAmong(name, now)
 		if err != nil {
 			return err
 		}
 		added = append(added, file)
 	}
-	s.sample.Unlinked(deleted, added)
+	l.sample.Unlinked(deleted, added)
 	return nil
 }
 
 // namesInReplacement lists the directory that was created in the place of an old one, if there is any.
-func (s *sampler) namesInReplacement(oldDir uint64, folder string) (map[string]uint64, error) {
-	now, err := s.after.InodeAt(cmp.Or(folder, "."))
-	if err != nil || !now.IsDir() || now.Number == oldDir {
+func (l *lossCounter) namesInReplacement(oldDir uint64) (map[string]uint64, error) {
+	dir, err := l.replacementOf(oldDir)
+	if err != nil || dir == 0 {
 		return nil, err
 	}
-	return s.after.Names(now.Number)
+	return l.after.Names(dir)
 }
 
 // sampledTree describes and reads files for a sample. It implements [scramble.Reader].
@@ -180,10 +123,11 @@ type sampledTree struct {
 	fstree.Tree
 	top     uint64            // the directory that paths start from
 	folders map[uint64]string // a cache of paths
+	caches  map[string]bool   // the results of isCache
 }
 
 func newSampledTree(tree fstree.Tree, top uint64) sampledTree {
-	return sampledTree{Tree: tree, top: top, folders: map[uint64]string{}}
+	return sampledTree{Tree: tree, top: top, folders: map[uint64]string{}, caches: map[string]bool{}}
 }
 
 // describeByNumber describes a file under one of its names.
@@ -214,7 +158,6 @@ func (t sampledTree) describeAt(name fstree.EntryName, file fstree.FullInode) (s
 }
 
 func (t sampledTree) folderOf(dir uint64) (string, error) {
-	const maxCached = 4096
 	if folder, ok := t.folders[dir]; ok || dir == t.top || dir == fstree.RootInode {
 		return folder, nil
 	}
@@ -226,7 +169,7 @@ func (t sampledTree) folderOf(dir uint64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(t.folders) >= maxCached {
+	if len(t.folders) >= maxCachedFolders {
 		clear(t.folders)
 	}
 	t.folders[dir] = path.Join(parent, name.Name)

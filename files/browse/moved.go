@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
+	"btrmesh/internal/recyclebin"
 	"btrmesh/internal/seq"
 )
 
@@ -42,17 +43,6 @@ func keyOf(m Match) fileKey {
 	return fileKey{look: lookOf(m), id: m.ID}
 }
 
-// isInRecycleBin reports whether a file server or a desktop has put a path aside instead of deleting it.
-func isInRecycleBin(name string) bool {
-	for element := range strings.SplitSeq(strings.ToLower(name), "/") {
-		isBin := slices.Contains([]string{"#recycle", "@recycle", ".recycle", "$recycle.bin", ".trash", ".trashes"}, element)
-		if isBin || strings.HasPrefix(element, ".trash-") {
-			return true
-		}
-	}
-	return false
-}
-
 // destinationsOf returns the last paths of the missing files that have moved, by their former paths.
 func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing []sighting) (map[string]string, error) {
 	files := seq.Filter(missing, func(s sighting) bool { return !s.Entry.IsDir() && !s.snapshot.isBatch }) // a batch has no moved file
@@ -65,7 +55,7 @@ func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing
 	}
 	destinations := h.presentNames(ctx, present, files, arrived)
 	deleted := seq.Filter(files, func(s sighting) bool { return destinations[s.Entry.Path] == "" })
-	outsideBins := seq.Filter(deleted, func(s sighting) bool { return !isInRecycleBin(s.Entry.Path) })
+	outsideBins := seq.Filter(deleted, func(s sighting) bool { return !recyclebin.Contains(s.Entry.Path) })
 	maps.Copy(destinations, h.laterNames(ctx, deleted, slices.Concat(outsideBins, arrived)))
 	h.dropOldLinks(ctx, destinations, files)
 	followMoves(destinations)
@@ -123,7 +113,7 @@ func (h *history) arrivals(ctx context.Context, present *snapshot, missing []sig
 		if next == nil {
 			return found, err
 		}
-		if !next.Entry.IsDir() && looks[lookOf(next.Match)] && !isInRecycleBin(next.Entry.Path) {
+		if !next.Entry.IsDir() && looks[lookOf(next.Match)] && !recyclebin.Contains(next.Entry.Path) {
 			found = append(found, *next)
 		}
 	}

@@ -67,6 +67,18 @@ func isShortText(head []byte) bool { return len(head) > 0 && utf8.Valid(head) }
 // looksRandom reports whether a head of at least minSize bytes has neither structure nor a known format.
 func looksRandom(head []byte) bool { return unevenness(head) < maxRandom && formatOf(head) == nil }
 
+// mayBeLockedArchive reports whether a head of at least minSize bytes starts an archive that can have a password, and looks random.
+// Only a zip file says in its head whether it has one.
+func mayBeLockedArchive(head []byte) bool {
+	const zipFlags, zipIsEncrypted, maxIndex = 6, 1, 256
+	format := mimetype.Detect(head)
+	isLockedZip := bytes.HasPrefix(head, []byte("PK\x03\x04")) && head[zipFlags]&zipIsEncrypted != 0
+	if !isLockedZip && !format.Is("application/x-7z-compressed") && !format.Is("application/x-rar-compressed") {
+		return false
+	}
+	return unevenness(head[:len(head)-maxIndex]) < maxRandom // the head of a small archive ends with its index
+}
+
 // wasReadable reports whether a head of at least minSize bytes is certainly not encrypted.
 func wasReadable(name string, head []byte) bool {
 	if isPreallocated := len(bytes.TrimLeft(head, "\x00")) == 0; isPreallocated {
@@ -86,11 +98,25 @@ func wasReadable(name string, head []byte) bool {
 // continues reports whether a head that looks random is an honest version of an old one, in a format that is not known.
 // Either it has the same kind of header, like a reused database log, or it wraps the old data.
 func continues(old, now []byte) bool {
-	const signature, piece = 2, 32
+	const signature = 2
 	hasSameHeader := bytes.Equal(old[:signature], now[:signature]) && hasHeader(now)
+	return hasSameHeader || wraps(old, now)
+}
+
+// wraps reports whether a head has the data of an old one.
+func wraps(old, now []byte) bool {
+	const piece = 32
 	middle := old[len(old)/2:][:piece]
 	isPadding := bytes.Count(middle, middle[:1]) > piece/2
-	return hasSameHeader || !isPadding && bytes.Contains(now, middle)
+	return !isPadding && bytes.Contains(now, middle)
+}
+
+// IsReadable reports whether a file is certainly not encrypted. head is its first HeadSize bytes, or all of a shorter file.
+func IsReadable(name string, head []byte) bool {
+	if len(head) < minSize {
+		return isShortText(head)
+	}
+	return wasReadable(name, head) && !mayBeLockedArchive(head)
 }
 
 func endingOf(name string) string { return strings.ToLower(path.Ext(name)) }

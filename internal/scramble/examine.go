@@ -113,17 +113,25 @@ func (e *examiner) examine(ctx context.Context, c *candidate) (err error) {
 
 func (e *examiner) judge(c *candidate) (verdict, error) {
 	now, err := e.readHead(e.after, c.now)
-	switch {
-	case err != nil:
+	if err != nil {
 		return unclear, err
-	case len(now) < minSize && isShortText(now), len(now) >= minSize && !looksRandom(now):
+	}
+	// The owner archives files to make them smaller.
+	isLocked := c.canBeEvidence() && c.now.Size >= c.old.Size && mayBeLockedArchive(now)
+	switch {
+	case len(now) < minSize && isShortText(now), len(now) >= minSize && !looksRandom(now) && !isLocked:
 		return readable, nil
 	case !c.canBeEvidence() || !e.canRead():
 		return unclear, nil
 	}
 	old, err := e.readHead(e.before, c.old)
-	if err != nil || !wasReadable(c.old.Name, old) || continues(old, now) {
+	switch {
+	case err != nil || !wasReadable(c.old.Name, old):
 		return unclear, err
+	case isLocked && (wraps(old, now) || mayBeLockedArchive(old)):
+		return readable, nil
+	case !isLocked && continues(old, now):
+		return unclear, nil
 	}
 	return scrambled, nil
 }

@@ -4,6 +4,9 @@ package scramble
 // MaxBytes is the most that one review of a snapshot may read.
 const MaxBytes = 1 << 20
 
+// HeadSize is the length of the start of a file that shows whether it is readable.
+const HeadSize = pageSize
+
 // Enough is the number of scrambled files that is evidence of an attack in a share of any size.
 const Enough = 20
 

@@ -79,6 +79,8 @@ func TestExamine_Content(t *testing.T) {
 	const (
 		mp4     = "\x00\x00\x00\x20ftypisom\x00\x00\x02\x00isomiso2avc1mp41\x00\x00\x00\x08free\x00\x10\x00\x00mdat"
 		zip     = "PK\x03\x04\x14\x00\x00\x00\x08\x00\x21\x5a\x24\x5c\x91\x82\x73\x64\x55\x46\x01\x00\x37\x28\x02\x00\x09\x00\x00\x00notes.txt"
+		locked  = "PK\x03\x04\x0a\x00\x09\x00\x00\x00\x21\x5a\x24\x5c\x91\x82\x73\x64\x55\x46\x01\x00\x37\x28\x02\x00\x09\x00\x00\x00notes.txt"
+		sevenZ  = "7z\xbc\xaf\x27\x1c\x00\x04"
 		gzip    = "\x1f\x8b\x08\x00"
 		unknown = "\x10\xd1\x03\x00\x01\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00\x00"
 	)
@@ -96,6 +98,14 @@ func TestExamine_Content(t *testing.T) {
 		{"signature stays.zip", dense(zip), dense(zip[:5]), 1},
 		{"signature stays.mp4", video, dense(mp4[:5]), 1},
 		{"saved again.zip", dense(zip), dense(zip), 0},
+		{"locked.txt", text, dense(locked), 1},
+		{"locked.docx", dense(zip), dense(locked), 1},
+		{"locked in 7z.mp4", video, dense(sevenZ), 1},
+		{"short and locked.txt", text[:1500], sevenZ + d.noise(1500) + string(make([]byte, 100)), 1},
+		{"smaller in 7z.txt", text, dense(sevenZ)[:len(text)-1], 0},
+		{"stored in 7z.mp4", video, sevenZ + video, 0},
+		{"renewed.7z", dense(sevenZ), dense(sevenZ), 0},
+		{"renewed.zip", dense(locked), dense(locked), 0},
 		{"compressed.txt", text, dense(gzip), 0},
 		{"wrapped.mp4", video, d.noise(4) + video, 0},
 		{"reused log", unknown + text, dense(unknown), 0},

@@ -139,11 +139,11 @@ func takeUncachedSample(f *lab.FileLab, r btrfs.CountRequest) sampleCost {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	before, began := bytesFromDisk(f), time.Now()
-	found, err := f.B.Pool.SampleChanges(f.Tb.Context(), r, scramble.MaxBytes)
+	found, err := f.B.Pool.CountLosses(f.Tb.Context(), btrfs.LossRequest{CountRequest: r, SampleBytes: scramble.MaxBytes})
 	if err != nil {
 		f.Tb.Fatal(err)
 	}
-	return sampleCost{reported: found.BytesRead, fromDisk: bytesFromDisk(f) - before, took: time.Since(began)}
+	return sampleCost{reported: found.Sample.BytesRead, fromDisk: bytesFromDisk(f) - before, took: time.Since(began)}
 }
 
 // evictData drops the files of a snapshot from the page cache.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/recyclebin"
 	"btrmesh/vault/format"
 )
 
@@ -17,11 +18,12 @@ const maxTracked = 1 << 19
 // Content is compared by its blobs. Once 524,288 changed entries have been found, further files are matched by
 // path only, so that a renamed one counts as deleted and added.
 func Count(ctx context.Context, before, after *Tree) (btrfs.Changes, error) {
-	return CountExcept(ctx, before, after, nil)
+	losses, err := CountLosses(ctx, before, after, nil)
+	return losses.Changes, err
 }
 
-// CountExcept is like Count, but passes over some directories of before; see [btrfs.CountRequest.Moved].
-func CountExcept(ctx context.Context, before, after *Tree, moved *btrfs.Directories) (btrfs.Changes, error) {
+// CountLosses is like Count, but also counts the lost files. It passes over some directories of before; see [btrfs.CountRequest.Moved].
+func CountLosses(ctx context.Context, before, after *Tree, moved *btrfs.Directories) (btrfs.Losses, error) {
 	c := counter{
 		moved:  moved,
 		before: before, after: after, skipsEqual: true,
@@ -35,12 +37,12 @@ func CountExcept(ctx context.Context, before, after *Tree, moved *btrfs.Director
 		c.files.sharesInodes = oldRoot.Inode != 0 && oldRoot.inodeID() == after.root.inodeID()
 	}
 	if err := c.compareDirs(ctx, rootPlace, oldRoot, &after.root); err != nil {
-		return btrfs.Changes{}, err
+		return btrfs.Losses{}, err
 	}
 	c.phase = expandingArrived
 	for _, dir := range c.arrived {
 		if err := c.arrive(ctx, dir.at, dir.node); err != nil {
-			return btrfs.Changes{}, err
+			return btrfs.Losses{}, err
 		}
 	}
 	c.phase = expandingGone
@@ -49,7 +51,7 @@ func CountExcept(ctx context.Context, before, after *Tree, moved *btrfs.Director
 			continue
 		}
 		if err := c.compareDirs(ctx, dir.at, dir.node, nil); err != nil {
-			return btrfs.Changes{}, err
+			return btrfs.Losses{}, err
 		}
 	}
 	return c.files.total(), nil
@@ -98,7 +100,7 @@ func (c *counter) compareDirs(ctx context.Context, at place, old, now *Node) err
 		if c.moved.Contains(at.path) {
 			return nil
 		}
-		c.compareFiles(only(old, (*Node).IsRegular), only(now, (*Node).IsRegular))
+		c.compareFiles(at, only(old, (*Node).IsRegular), only(now, (*Node).IsRegular))
 		oldDir, newDir := only(old, (*Node).IsDir), only(now, (*Node).IsDir)
 		switch {
 		case oldDir != nil && newDir != nil:
@@ -120,17 +122,17 @@ func only(n *Node, hasType func(*Node) bool) *Node {
 	return n
 }
 
-func (c *counter) compareFiles(old, now *Node) {
+func (c *counter) compareFiles(at place, old, now *Node) {
 	isLinked := only(old, (*Node).isLinked) != nil || only(now, (*Node).isLinked) != nil
 	switch {
 	case old == nil && now == nil:
 	case isLinked: // its other names are still to come
-		c.files.track(old, now)
+		c.files.track(at, old, now)
 	case old != nil && now != nil && slices.Equal(old.Content, now.Content):
 	case c.reserve():
-		c.files.track(old, now)
+		c.files.track(at, old, now)
 	default:
-		c.files.count(c.files.describe(old), c.files.describe(now))
+		c.files.count(c.files.describe(at, old), c.files.describe(at, now))
 	}
 }
 
@@ -153,7 +155,7 @@ func (c *counter) arrive(ctx context.Context, at place, now *Node) error {
 		return nil
 	}
 	for _, old := range []*directoryAt{c.bySubtree[now.Subtree], c.byInode[now.inodeID()]} {
-		if old != nil && !old.isMatched {
+		if old != nil && !old.isMatched && recyclebin.Contains(old.at.path) == recyclebin.Contains(at.path) {
 			old.isMatched = true
 			return c.compareDirs(ctx, at, old.node, now)
 		}

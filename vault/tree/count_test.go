@@ -69,6 +69,26 @@ func TestCount(t *testing.T) {
 	}
 }
 
+func TestCountLosses(t *testing.T) {
+	for _, test := range []struct {
+		name, before, after string
+		want                int64
+	}{
+		{"deleted and rewritten", "a:1:x b:2:y c:3:z", "b:2:yy d/c:3:z", 2},
+		{"into a bin", "a:1:x", ".recycle/a:1:x", 1},
+		{"a folder into a bin", "d/a:1:x d/b:2:y", ".Trash-1/d/a:1:x .Trash-1/d/b:2:y", 2},
+		{"out of a bin", ".recycle/a:1:x .recycle/b:2:y", "a:1:x", 0},
+		{"a duplicate becomes a link", "a:1:x b:2:x", "a:1:x b:1:x", 0},
+		{"other content becomes a link", "a:1:x b:2:y", "a:1:x b:1:x", 1},
+	} {
+		m := newMemory()
+		got, err := CountLosses(t.Context(), sketch(t, m, 1, test.before), sketch(t, m, 1, test.after), nil)
+		if err != nil || got.Lost != test.want {
+			t.Errorf("%s: got %+v, %v, want %d lost", test.name, got, err, test.want)
+		}
+	}
+}
+
 func TestCount_FirstSnapshot(t *testing.T) {
 	got, err := Count(t.Context(), nil, sketch(t, newMemory(), 1, "a:1:x d/b:1:x d/c:2:y,zz"))
 	if want := (btrfs.Changes{Added: 2, Bytes: 4}); err != nil || got != want {

@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
+	"btrmesh/internal/recyclebin"
 	"btrmesh/vault/format"
 )
 
@@ -15,6 +16,7 @@ type fileVersion struct {
 	modified  filetree.Time
 	dataBytes int64
 	spans     []Span // nil for a file of one blob, or if a blob is lost
+	isInBin   bool   // under all its names
 
 	successor *fileVersion // the file that has its path in the newer tree
 	isMatched bool
@@ -31,11 +33,11 @@ type fileChanges struct {
 	index        Sizer
 	sharesInodes bool // the trees are snapshots of one subvolume
 	old, now     fileSet
-	changes      btrfs.Changes
+	changes      btrfs.Losses
 }
 
 // describe returns nil for nil.
-func (c *fileChanges) describe(n *Node) *fileVersion {
+func (c *fileChanges) describe(at place, n *Node) *fileVersion {
 	if n == nil {
 		return nil
 	}
@@ -44,6 +46,7 @@ func (c *fileChanges) describe(n *Node) *fileVersion {
 		hash.Write(id[:])
 	}
 	v := &fileVersion{inode: n.inodeID(), content: [sha256.Size]byte(hash.Sum(nil)), modified: n.Modified, dataBytes: n.Size}
+	v.isInBin = recyclebin.Contains(at.path)
 	for _, hole := range n.Holes {
 		v.dataBytes -= hole.Length
 	}
@@ -54,20 +57,20 @@ func (c *fileChanges) describe(n *Node) *fileVersion {
 }
 
 // track remembers the files at one path until all are known. Either may be nil.
-func (c *fileChanges) track(old, now *Node) {
-	before := c.add(&c.old, old)
-	after := c.add(&c.now, now)
+func (c *fileChanges) track(at place, old, now *Node) {
+	before := c.add(&c.old, at, old)
+	after := c.add(&c.now, at, now)
 	if before != nil && before.successor == nil {
 		before.successor = after
 	}
 }
 
-func (c *fileChanges) add(set *fileSet, n *Node) *fileVersion {
+func (c *fileChanges) add(set *fileSet, at place, n *Node) *fileVersion {
 	if n == nil {
 		return nil
 	}
 	if !n.isLinked() {
-		set.files = append(set.files, c.describe(n))
+		set.files = append(set.files, c.describe(at, n))
 		return set.files[len(set.files)-1]
 	}
 	if set.linked == nil {
@@ -75,14 +78,18 @@ func (c *fileChanges) add(set *fileSet, n *Node) *fileVersion {
 	}
 	key := n.fingerprint()
 	if set.linked[key] == nil {
-		set.linked[key] = c.describe(n)
+		set.linked[key] = c.describe(at, n)
 		set.files = append(set.files, set.linked[key])
 	}
+	set.linked[key].isInBin = set.linked[key].isInBin && recyclebin.Contains(at.path)
 	return set.linked[key]
 }
 
 // count records the two versions of a file. One may be nil.
 func (c *fileChanges) count(old, now *fileVersion) {
+	if old != nil && !old.isInBin && !now.keeps(old) && !old.successor.keeps(old) {
+		c.changes.Lost++
+	}
 	switch {
 	case now == nil:
 		c.changes.Deleted++
@@ -93,6 +100,11 @@ func (c *fileChanges) count(old, now *fileVersion) {
 		c.changes.Modified++
 		c.changes.Bytes += now.dataBytes - sharedBytes(old, now)
 	}
+}
+
+// keeps reports whether v has the content of old, outside any recycle bin. v may be nil.
+func (v *fileVersion) keeps(old *fileVersion) bool {
+	return v != nil && !v.isInBin && v.content == old.content
 }
 
 // sharedBytes returns the size of the data blobs of now that old has too.
@@ -110,7 +122,7 @@ func sharedBytes(old, now *fileVersion) (shared int64) {
 }
 
 // total pairs the tracked files, by the strongest evidence first, and returns all changes.
-func (c *fileChanges) total() btrfs.Changes {
+func (c *fileChanges) total() btrfs.Losses {
 	type state struct {
 		content  [sha256.Size]byte
 		modified filetree.Time

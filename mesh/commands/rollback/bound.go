@@ -69,14 +69,14 @@ func (in rollbackPool) lastWithoutLoss(ctx context.Context, own []model.Snapshot
 		if s.Provenance.Rollback != last.Provenance.Rollback {
 			break
 		}
-		changes, err := in.CountChanges(ctx, btrfs.CountRequest{Before: last.Local, After: s.Local})
+		losses, err := in.CountLosses(ctx, btrfs.LossRequest{Before: last.Local, After: s.Local})
 		if in.wasPruned(err, last, s) {
 			continue
 		}
 		if err != nil {
 			return "", fmt.Errorf("compare snapshots %s and %s: %w", last.Name, s.Name, err)
 		}
-		if changes.Modified+changes.Deleted > 0 {
+		if losses.Lost > 0 {
 			break
 		}
 		last = s

@@ -107,14 +107,14 @@ func (in rollbackPool) changeSinceReversal(
 		return []restore.Bound{b}, nil, nil
 	}
 	// An attack that rewrites its own output loses as many files of a later snapshot as of the first.
-	between, err := in.CountChanges(ctx, btrfs.CountRequest{Before: first.Local, After: last.snapshot.Local})
+	between, err := in.CountLosses(ctx, btrfs.LossRequest{Before: first.Local, After: last.snapshot.Local})
 	if in.wasPruned(err, first, last.snapshot) {
 		return in.changeSinceReversal(ctx, live, now)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("compare snapshots %s and %s: %w", first.Name, last.snapshot.Name, err)
 	}
-	start := alteration{snapshot: first.Name, isListed: true, files: between.Modified + between.Deleted, at: first.Taken}
+	start := alteration{snapshot: first.Name, isListed: true, files: between.Lost, at: first.Taken}
 	return []restore.Bound{start.extend(b)}, nil, nil
 }
 

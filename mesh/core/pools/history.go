@@ -6,17 +6,12 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/internal/scramble"
 )
 
 // changeCounter extends [Shares].
 type changeCounter interface {
 	CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Changes, error)
-}
-
-// changeSampler extends [Shares].
-type changeSampler interface {
-	SampleChanges(ctx context.Context, r btrfs.CountRequest, maxBytes int64) (scramble.Finding, error)
+	CountLosses(ctx context.Context, r btrfs.LossRequest) (btrfs.Losses, error)
 }
 
 // logReplayer extends [Shares] on a file system that replays a log after a power failure.
@@ -44,7 +39,6 @@ var (
 	_ adopter       = (*receive.Target)(nil)
 	_ repairer      = (*receive.Target)(nil)
 	_ changeCounter = (*btrfs.Pool)(nil)
-	_ changeSampler = (*btrfs.Pool)(nil)
 	_ logReplayer   = (*btrfs.Pool)(nil)
 	_ annotator     = (*receive.Target)(nil)
 )
@@ -58,13 +52,13 @@ func (p *Pool) CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Ch
 	return Read(p, func() (btrfs.Changes, error) { return c.CountChanges(ctx, r) })
 }
 
-// SampleChanges calls [btrfs.Pool.SampleChanges].
-func (p *Pool) SampleChanges(ctx context.Context, r btrfs.CountRequest, maxBytes int64) (scramble.Finding, error) {
-	s, ok := p.direct().Shares.(changeSampler)
+// CountLosses calls [btrfs.Pool.CountLosses]. A vault takes no sample.
+func (p *Pool) CountLosses(ctx context.Context, r btrfs.LossRequest) (btrfs.Losses, error) {
+	c, ok := p.direct().Shares.(changeCounter)
 	if !ok {
-		return scramble.Finding{}, errors.ErrUnsupported
+		return btrfs.Losses{}, errors.ErrUnsupported
 	}
-	return Read(p, func() (scramble.Finding, error) { return s.SampleChanges(ctx, r, maxBytes) })
+	return Read(p, func() (btrfs.Losses, error) { return c.CountLosses(ctx, r) })
 }
 
 // LastChange calls [btrfs.Pool.LastChange]. In a pool without a log, CTransID covers every change.

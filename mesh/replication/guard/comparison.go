@@ -18,7 +18,7 @@ type comparison struct {
 	earlier []catalog.Entry // oldest first; store keeps their pins current
 	snap    catalog.Entry
 
-	request func(before btrfs.UUID) btrfs.CountRequest // compares an earlier snapshot with snap
+	request func(before btrfs.UUID) btrfs.LossRequest // compares an earlier snapshot with snap
 }
 
 // verdict is the result of a comparison. The zero value stands for an ordinary change.
@@ -43,11 +43,11 @@ func (c comparison) judge(ctx context.Context, baselines []baseline, seen sample
 	if !isOpen {
 		return v, nil
 	}
-	changes, err := c.pool.CountChanges(ctx, c.request(attack.Snapshot))
+	since, err := c.pool.CountLosses(ctx, c.request(attack.Snapshot))
 	if err != nil {
 		return verdict{}, err
 	}
-	attack.Lost = max(attack.Lost, lost(changes))
+	attack.Lost = max(attack.Lost, since.Lost)
 	attack.Traces = seen.widen(attack.Traces)
 	v.updated = []newPin{attack}
 	if !c.rules.isUnusual(baselines) { // each run during an attack finds evidence

@@ -20,8 +20,8 @@ func (r review) isConversion(ctx context.Context, entries []catalog.Entry, basel
 		if !r.rules.Threshold.IsReached(b.lost, b.files) {
 			continue
 		}
-		rest, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: b.snapshot, After: snap.Local, Moved: moved})
-		if err != nil || r.rules.Threshold.IsReached(lost(rest), b.files) {
+		rest, err := r.pool.CountLosses(ctx, btrfs.LossRequest{Before: b.snapshot, After: snap.Local, Moved: moved})
+		if err != nil || r.rules.Threshold.IsReached(rest.Lost, b.files) {
 			return false, err
 		}
 	}
@@ -34,13 +34,13 @@ func (r review) countMoved(ctx context.Context, before, after catalog.Entry) (in
 	if moved == nil {
 		return 0, nil
 	}
-	all, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: before.Local, After: after.Local})
+	all, err := r.pool.CountLosses(ctx, btrfs.LossRequest{Before: before.Local, After: after.Local})
 	if err != nil {
 		return 0, err
 	}
-	rest, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: before.Local, After: after.Local, Moved: moved})
+	rest, err := r.pool.CountLosses(ctx, btrfs.LossRequest{Before: before.Local, After: after.Local, Moved: moved})
 	if err != nil {
 		return 0, err
 	}
-	return lost(all) - lost(rest), nil
+	return all.Lost - rest.Lost, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/scramble"
 	"btrmesh/internal/seq"
 )
 
@@ -42,6 +43,8 @@ type baseline struct {
 	lost     int64 // files deleted or rewritten since; an upper bound while below the threshold
 	damage   model.Damage
 	grown    *baseline // the newest later snapshot that has lost none of its files, if that is known
+
+	sampled *scramble.Finding // of the lost files, if the count has already taken it
 }
 
 // latest returns the newest state that has all files of b.

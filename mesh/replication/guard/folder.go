@@ -125,16 +125,16 @@ func (r review) compareFolder(ctx context.Context, folder convertedFolder, part 
 	for _, c := range part.Provenance.Conversions {
 		inner.Paths = append(inner.Paths, c.Folder)
 	}
-	request := btrfs.CountRequest{Before: folder.Snapshot, Folder: folder.Folder, After: part.Local, Moved: inner}
-	changes, err := r.pool.CountChanges(ctx, request)
-	if err != nil || lost(changes) < model.MinLostFiles {
+	request := btrfs.LossRequest{Before: folder.Snapshot, Folder: folder.Folder, After: part.Local, Moved: inner}
+	changes, err := r.pool.CountLosses(ctx, request)
+	if err != nil || changes.Lost < model.MinLostFiles {
 		return err
 	}
 	all, err := r.pool.CountChanges(ctx, btrfs.CountRequest{After: part.Local})
 	if err != nil {
 		return err
 	}
-	b := baseline{snapshot: folder.Snapshot, files: all.Added - changes.Added + changes.Deleted, lost: lost(changes)}
+	b := baseline{snapshot: folder.Snapshot, files: all.Added - changes.Added + changes.Deleted, lost: changes.Lost}
 	if !r.rules.isUnusual([]baseline{b}) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/ignore"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state/task"
 )
@@ -84,6 +85,17 @@ func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) 
 		return model.GuardSetting{Threshold: model.DefaultThreshold}
 	}
 	return slices.MinFunc(reported, model.GuardSetting.Compare)
+}
+
+// filtersOf returns the filter of the newest copy of a subvolume in each of its places. That of a pool leaves out nothing.
+func filtersOf(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) (filters []ignore.Filter) {
+	for _, t := range inv.TasksOf(source) {
+		if t.Share.Subvolume == share && t.Phase != task.Archived {
+			c, _ := inv.Copy(t.Route())
+			filters = append(filters, c.Ignored)
+		}
+	}
+	return filters
 }
 
 // endSettled ends the alarms of source snapshots that the owner has acknowledged in another place. The inventory

@@ -76,11 +76,13 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 	}
 	wasAdopted := previous.ID > snap.ID // so the changes of snap are older than previous; see withForeignParent
 	incremental := snap.Parent == previous.Snapshot && !wasAdopted
-	changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: previous.UUID, After: snap.UUID, Incremental: incremental})
+	provenance, _ := model.ParseProvenance(snap.Provenance)  // an unreadable record declares no conversion
+	wantsSample := !r.rules.Off && provenance.Moved() == nil // a sample passes over converted folders, but this count does not
+	changes, err := countStep(ctx, r.pool, btrfs.LossRequest{Before: previous.UUID, After: snap.UUID, Incremental: incremental}, wantsSample)
 	if err != nil {
 		return tally{}, err
 	}
-	t := tally{Changes: changes, Files: before.Files + changes.Added - changes.Deleted, Chain: snap.UUID}
+	t := tally{Changes: changes.Changes, Files: before.Files + changes.Added - changes.Deleted, Chain: snap.UUID}
 	if incremental {
 		t.Chain = before.Chain
 	}
@@ -88,22 +90,21 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 		return t, nil
 	}
 	t.Folders = slices.Concat(before.Folders, convertedBetween(previous, snap))
-	t.Lost = map[btrfs.UUID]int64{previous.UUID: lost(changes)}
+	t.Lost = map[btrfs.UUID]int64{previous.UUID: changes.Lost}
 	for watched, count := range before.Lost {
-		t.Lost[watched] = count + lost(changes)
+		t.Lost[watched] = count + changes.Lost
 	}
 	baselines, err := r.measure(ctx, earlier, snap, t)
 	if err != nil {
 		return tally{}, err
 	}
+	baselines[len(baselines)-1].sampled = changes.sampled
 	clear(t.Lost)
 	for _, b := range baselines {
 		t.Lost[b.snapshot] = b.lost
 	}
 	return t, r.pin(ctx, baselines, snap, t)
 }
-
-func lost(c btrfs.Changes) int64 { return c.Modified + c.Deleted }
 
 // measure returns the baselines for snap. The sums in t.Lost count a file once per run, so a sum that
 // reaches the threshold is replaced by a direct comparison.
@@ -134,12 +135,12 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 		sum, known := t.Lost[b.snapshot]
 		b.files, b.lost = then.Files, sum
 		if !isPrevious && (!known || r.rules.Threshold.IsReached(sum, b.files)) {
-			request := btrfs.CountRequest{Before: b.snapshot, After: snap.UUID, Incremental: then.Chain == t.Chain}
-			exact, err := r.pool.CountChanges(ctx, request)
+			request := btrfs.LossRequest{Before: b.snapshot, After: snap.UUID, Incremental: then.Chain == t.Chain}
+			exact, err := r.pool.CountLosses(ctx, request)
 			if err != nil {
 				return nil, err
 			}
-			b.lost = lost(exact)
+			b.lost = exact.Lost
 		}
 		if !isPrevious && r.rules.Threshold.IsReached(b.lost, b.files) {
 			if b.grown, err = r.measureGrown(ctx, b, entries, snap, t); err != nil {
@@ -157,11 +158,11 @@ func (r review) measureGrown(ctx context.Context, b baseline, entries []catalog.
 	if err != nil || last.IsZero() {
 		return nil, err
 	}
-	changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: last, After: snap.UUID, Incremental: then.Chain == t.Chain})
+	changes, err := r.pool.CountLosses(ctx, btrfs.LossRequest{Before: last, After: snap.UUID, Incremental: then.Chain == t.Chain})
 	if err != nil {
 		return nil, err
 	}
-	return &baseline{snapshot: last, files: then.Files, lost: lost(changes)}, nil
+	return &baseline{snapshot: last, files: then.Files, lost: changes.Lost}, nil
 }
 
 // lastWithoutLoss returns the newest snapshot before the first loss since a baseline, if it can take an alarm.
@@ -196,10 +197,10 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	}
 	entries = entries[:position+1]
 	c := r.compare(entries[:position], entries[position])
-	c.request = func(before btrfs.UUID) btrfs.CountRequest {
+	c.request = func(before btrfs.UUID) btrfs.LossRequest {
 		then, _ := readTally(r.pool, r.replica, c.entry(before).Received) // without it, the comparison only takes longer
 		isChained := then != nil && then.Chain == t.Chain
-		return btrfs.CountRequest{Before: before, After: snap.UUID, Incremental: isChained, Moved: c.snap.Provenance.Moved()}
+		return btrfs.LossRequest{Before: before, After: snap.UUID, Incremental: isChained, Moved: c.snap.Provenance.Moved()}
 	}
 	baselines = seq.Filter(baselines, func(b baseline) bool {
 		i := slices.IndexFunc(c.earlier, func(e catalog.Entry) bool { return e.Local == b.snapshot })
@@ -261,11 +262,11 @@ func (r review) measureExactly(ctx context.Context, c comparison, baselines []ba
 		if r.rules.Threshold.IsReached(b.lost, b.files) {
 			continue
 		}
-		exact, err := r.pool.CountChanges(ctx, c.request(b.snapshot))
+		exact, err := r.pool.CountLosses(ctx, c.request(b.snapshot))
 		if err != nil {
 			return nil, err
 		}
-		baselines[i].lost = lost(exact)
+		baselines[i].lost = exact.Lost
 		if baselines[i].grown, err = r.measureGrown(ctx, b, c.earlier, c.snap.Received, t); err != nil {
 			return nil, err
 		}

@@ -2,14 +2,15 @@ package guard
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/scramble"
+	"btrmesh/mesh/core/pools"
 )
 
 // sample is the result of looking at the files that a snapshot has lost. The zero value means that none were looked at.
@@ -17,6 +18,25 @@ type sample struct {
 	scramble.Finding
 	since      baseline
 	isEvidence bool
+}
+
+// step is the change from one snapshot to the next.
+type step struct {
+	btrfs.Losses
+	sampled *scramble.Finding // as in baseline
+}
+
+// countStep compares a snapshot with the previous one. If wantsSample is set, it samples the lost files in the same pass.
+func countStep(ctx context.Context, pool *pools.Pool, r btrfs.LossRequest, wantsSample bool) (step, error) {
+	if wantsSample {
+		r.SampleBytes = scramble.MaxBytes
+		r.SampleFrom = model.MinLostFiles
+	}
+	losses, err := pool.CountLosses(ctx, r)
+	if err != nil || !wantsSample {
+		return step{Losses: losses}, err
+	}
+	return step{Losses: losses, sampled: &losses.Sample}, nil
 }
 
 // sample looks at the changes since the previous snapshot. It spends the rest of its budget on older baselines: to find the
@@ -48,10 +68,12 @@ func (c comparison) traceBack(ctx context.Context, seen sample, baselines []base
 	for _, b := range slices.Backward(baselines[:len(baselines)-1]) {
 		between := c.request(b.snapshot)
 		between.After = seen.since.snapshot
-		found, err := c.pool.SampleChanges(ctx, between, scramble.MaxBytes-seen.BytesRead)
+		between.SampleBytes = scramble.MaxBytes - seen.BytesRead
+		losses, err := c.pool.CountLosses(ctx, between)
 		if err != nil {
 			return sample{}, fmt.Errorf("sample the earlier changes: %w", err)
 		}
+		found := losses.Sample
 		if found.Scrambled == 0 {
 			break
 		}
@@ -64,16 +86,19 @@ func (c comparison) traceBack(ctx context.Context, seen sample, baselines []base
 }
 
 func (c comparison) sampleSince(ctx context.Context, b baseline, maxBytes int64) (sample, error) {
-	if b.lost < model.MinLostFiles {
+	if b.lost < model.MinLostFiles || model.IsVault(c.pool.Name) {
 		return sample{}, nil
 	}
-	found, err := c.pool.SampleChanges(ctx, c.request(b.snapshot), maxBytes)
-	if errors.Is(err, errors.ErrUnsupported) { // a vault could read only whole chunks; its source samples the same change
-		return sample{}, nil
+	if b.sampled == nil {
+		request := c.request(b.snapshot)
+		request.SampleBytes = maxBytes
+		losses, err := c.pool.CountLosses(ctx, request)
+		if err != nil {
+			return sample{}, fmt.Errorf("sample the changed files: %w", err)
+		}
+		b.sampled = &losses.Sample
 	}
-	if err != nil {
-		return sample{}, fmt.Errorf("sample the changed files: %w", err)
-	}
+	found := *b.sampled
 	isEvidence := found.Scrambled >= scramble.Enough || c.rules.Threshold.IsReached(found.Scrambled, b.files)
 	return sample{Finding: found, since: b, isEvidence: isEvidence}, nil
 }

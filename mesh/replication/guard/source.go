@@ -89,23 +89,29 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 		all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: snap.Local})
 		return model.Review{Files: all.Added, Series: snap.Local}, err
 	}
-	changes, err := pool.CountChanges(ctx, btrfs.CountRequest{Before: previous.Local, After: snap.Local})
+	inv := svc.Inventory.Current()
+	ignored := filtersOf(inv, svc.Inventory.Me, snap.Share)
+	isRollback := isOfRollback(previous.Snapshot, snap.Snapshot)
+	wantsSample := !isRollback && snap.Provenance.Moved() == nil && !sourceSetting(inv, svc.Inventory.Me, snap.Share).Off
+	changes, err := countStep(ctx, pool, btrfs.LossRequest{Before: previous.Local, After: snap.Local, Ignored: ignored}, wantsSample)
 	if err != nil {
 		return model.Review{}, err
 	}
 	review := *previous.Review
 	review.Files += changes.Added - changes.Deleted
-	if isOfRollback(previous.Snapshot, snap.Snapshot) {
+	if isRollback {
 		return model.Review{Files: review.Files, Series: snap.Local}, nil
 	}
-	review.Lost += lost(changes)
-	if lost(changes) == 0 || review.Lost < model.MinLostFiles {
+	review.Lost += changes.Lost
+	if changes.Lost == 0 || review.Lost < model.MinLostFiles {
 		return review, nil
 	}
-	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.CountRequest {
-		return btrfs.CountRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved()}
+	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.LossRequest {
+		return btrfs.LossRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved(), Ignored: ignored}
 	}}
-	v, err := svc.judgeSource(ctx, c, keptBaselines(earlier, review, snap.Taken))
+	baselines := keptBaselines(earlier, review, snap.Taken)
+	baselines[len(baselines)-1].sampled = changes.sampled
+	v, err := svc.judgeSource(ctx, c, baselines)
 	if err != nil || !v.isMassChange() {
 		return review, err
 	}
@@ -149,11 +155,11 @@ func (svc *Service) judgeSource(ctx context.Context, c comparison, baselines []b
 		if isExact || !b.trips(setting) {
 			continue
 		}
-		exact, err := c.pool.CountChanges(ctx, c.request(b.snapshot))
+		exact, err := c.pool.CountLosses(ctx, c.request(b.snapshot))
 		if err != nil {
 			return verdict{}, err
 		}
-		baselines[i].lost = lost(exact)
+		baselines[i].lost = exact.Lost
 	}
 	c.rules = rules{setting, svc.Inventory.RoutineOfShare(c.snap.Share)}
 	seen, err := c.sample(ctx, baselines)

@@ -44,19 +44,19 @@ type countedTree struct {
 	files btrfs.Changes
 }
 
-func (v *Vault) countBetween(ctx context.Context, r *repo.Reader, req btrfs.CountRequest) (btrfs.Changes, error) {
+func (v *Vault) countBetween(ctx context.Context, r *repo.Reader, req btrfs.CountRequest) (btrfs.Losses, error) {
 	old, err := v.openTree(ctx, r, req.Before)
 	if err != nil {
-		return btrfs.Changes{}, err
+		return btrfs.Losses{}, err
 	}
 	if req.Folder != "" {
 		if old, err = old.Subtree(ctx, req.Folder); err != nil {
-			return btrfs.Changes{}, err
+			return btrfs.Losses{}, err
 		}
 	}
 	now, err := v.openTree(ctx, r, req.After)
 	if err != nil {
-		return btrfs.Changes{}, err
+		return btrfs.Losses{}, err
 	}
-	return tree.CountExcept(ctx, old, now, req.Moved)
+	return tree.CountLosses(ctx, old, now, req.Moved)
 }

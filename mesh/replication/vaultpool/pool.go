@@ -146,20 +146,26 @@ func (d disk) RemoveRecord(name string, _ bool) error {
 }
 
 // CountChanges compares the trees of two snapshots.
-func (d disk) CountChanges(ctx context.Context, r btrfs.CountRequest) (changes btrfs.Changes, err error) {
+func (d disk) CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Changes, error) {
+	losses, err := d.CountLosses(ctx, btrfs.LossRequest{CountRequest: r})
+	return losses.Changes, err
+}
+
+// CountLosses takes no sample, because it could read only whole chunks. The source samples the same change.
+func (d disk) CountLosses(ctx context.Context, r btrfs.LossRequest) (losses btrfs.Losses, err error) {
 	err = d.vault.read(ctx, func(ctx context.Context, reader *repo.Reader) (err error) {
 		if r.Before.IsZero() {
-			changes, err = d.vault.countAll(ctx, reader, r.After)
+			losses.Changes, err = d.vault.countAll(ctx, reader, r.After)
 		} else {
-			changes, err = d.vault.countBetween(ctx, reader, r)
+			losses, err = d.vault.countBetween(ctx, reader, r.CountRequest)
 		}
 		return err
 	})
 	if IsDamage(err) { // otherwise the guard would stop retention for as long as the damaged snapshot exists
 		d.vault.set.Log.Warn("changes not counted", "vault", d.vault.name, "err", err)
-		return btrfs.Changes{}, nil
+		return btrfs.Losses{}, nil
 	}
-	return changes, err
+	return losses, err
 }
 
 // PlanRevert counts the files of one snapshot that another lacks, so that the guard can recognise a rollback.

@@ -12,13 +12,17 @@ import (
 )
 
 // CountChanges mirrors [btrfs.Pool.CountChanges]. It always matches files by path.
-func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Changes, err error) {
+func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (btrfs.Changes, error) {
 	if r.Before.IsZero() {
 		if err := f.faults.next(OpCountAll).early(); err != nil {
 			return btrfs.Changes{}, err
 		}
 	}
 	before, after, err := f.compared(r)
+	return countChanges(before, after), err
+}
+
+func countChanges(before, after files) (c btrfs.Changes) {
 	for name, content := range after {
 		switch old, existed := before[name]; {
 		case !existed:
@@ -31,7 +35,7 @@ func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Ch
 		c.Bytes += int64(len(content))
 	}
 	c.Deleted = int64(len(before)-len(after)) + c.Added
-	return c, err
+	return c
 }
 
 // compared returns the two sides of a comparison.

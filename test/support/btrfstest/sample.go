@@ -8,18 +8,42 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/ignore"
 	"btrmesh/internal/scramble"
 )
 
 // fakeOwner is the user ID of every file of a [Fake].
 const fakeOwner = 1000
 
-// SampleChanges mirrors [btrfs.Pool.SampleChanges]. It always matches files by path, and user 1000 owns them all.
-func (f *Fake) SampleChanges(ctx context.Context, r btrfs.CountRequest, maxBytes int64) (scramble.Finding, error) {
-	before, after, err := f.compared(r)
+// CountLosses mirrors [btrfs.Pool.CountLosses]. It always matches files by path, and user 1000 owns them all.
+func (f *Fake) CountLosses(ctx context.Context, r btrfs.LossRequest) (losses btrfs.Losses, err error) {
+	before, after, err := f.compared(r.CountRequest)
 	if err != nil {
-		return scramble.Finding{}, err
+		return btrfs.Losses{}, err
 	}
+	losses.Changes = countChanges(before, after)
+	before = before.watchedBy(r)
+	for name, content := range before {
+		if now, exists := after[name]; !exists || now != content {
+			losses.Lost++
+		}
+	}
+	if r.SampleBytes > 0 && losses.Lost >= r.SampleFrom {
+		losses.Sample, err = sampleOf(before, after.watchedBy(r)).Examine(ctx, before, after, r.SampleBytes)
+	}
+	return losses, err
+}
+
+func (f files) watchedBy(r btrfs.LossRequest) files {
+	isCache := func(dir string) bool {
+		return strings.HasPrefix(f[path.Join(dir, ignore.CacheTag)], ignore.CacheSignature)
+	}
+	watched := maps.Clone(f)
+	maps.DeleteFunc(watched, func(name, _ string) bool { return !r.Watches(name, isCache) })
+	return watched
+}
+
+func sampleOf(before, after files) *scramble.Sample {
 	sample := scramble.NewSample()
 	deleted, added := map[string][]scramble.File{}, map[string][]scramble.File{}
 	for _, name := range slices.Sorted(maps.Keys(after)) {
@@ -40,7 +64,7 @@ func (f *Fake) SampleChanges(ctx context.Context, r btrfs.CountRequest, maxBytes
 	for _, folder := range slices.Sorted(maps.Keys(deleted)) {
 		sample.Unlinked(deleted[folder], added[folder])
 	}
-	return sample.Examine(ctx, before, after, maxBytes)
+	return sample
 }
 
 func (f files) describe(name string) scramble.File {

@@ -10,7 +10,7 @@ import (
 	"btrmesh/internal/scramble"
 )
 
-func TestFake_SampleChanges(t *testing.T) {
+func TestFake_CountLosses(t *testing.T) {
 	text := strings.Repeat("Readable text. ", 100)
 	noise := make([]byte, len(text))
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // never fails
@@ -22,7 +22,8 @@ func TestFake_SampleChanges(t *testing.T) {
 	want := scramble.Finding{
 		Scrambled: 3, Folder: "a", IsConfined: true, Examples: []string{"a/1", "a/2.locked", "a/x7"}, Owner: fakeOwner, BytesRead: 7 * blockSize,
 	}
-	if found, err := f.SampleChanges(t.Context(), r, scramble.MaxBytes); err != nil || !reflect.DeepEqual(found, want) {
+	found, err := f.CountLosses(t.Context(), btrfs.LossRequest{CountRequest: r, SampleBytes: scramble.MaxBytes})
+	if err != nil || found.Lost != 4 || !reflect.DeepEqual(found.Sample, want) {
 		t.Errorf("got %+v, %v, want %+v", found, err, want)
 	}
 }

@@ -68,15 +68,16 @@ func (d *disk) snapshot(t *testing.T, share string) btrfs.UUID {
 
 func (d *disk) lost(t *testing.T, r btrfs.CountRequest) int64 {
 	t.Helper()
-	changes, err := d.CountChanges(t.Context(), r)
+	losses, err := d.CountLosses(t.Context(), btrfs.LossRequest{CountRequest: r})
 	must(t, err)
-	return changes.Modified + changes.Deleted
+	return losses.Lost
 }
 
 func (d *disk) sample(t *testing.T, r btrfs.CountRequest) scramble.Finding {
 	t.Helper()
-	found, err := d.SampleChanges(t.Context(), r, scramble.MaxBytes)
+	losses, err := d.CountLosses(t.Context(), btrfs.LossRequest{CountRequest: r, SampleBytes: scramble.MaxBytes})
 	must(t, err)
+	found := losses.Sample
 	if found.BytesRead > scramble.MaxBytes {
 		t.Errorf("read %d bytes", found.BytesRead)
 	}
