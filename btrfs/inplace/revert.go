@@ -35,6 +35,9 @@ type RevertRequest struct {
 	// Gaps has the paths in the share, escaped as by shell.EscapePath, of the files that To lacks because they were unreadable. Live
 	// files there stay as they are. All metadata is then read.
 	Gaps []string
+	// KeepsReadable leaves the live files that To lacks and that are certainly not encrypted, except in recycle bins. It excludes
+	// Folder. All metadata is then read, and the start of each new file.
+	KeepsReadable bool
 
 	// Folder, unless it is empty, limits the revert to the directory at this path in the share. Missing directories above
 	// it are created. A file that differs and has a hard link outside gets a new inode. All metadata of the folder is read.

@@ -136,6 +136,13 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 			return nil, err
 		}
 	}
+	if r.KeepsReadable {
+		hasPinned, err := planner.pinReadable(ctx, liveRoot, toRoot)
+		if err != nil {
+			return nil, err
+		}
+		planner.related = planner.related && !hasPinned
+	}
 	switch {
 	case r.Folder != "":
 		err = planner.compareFolder(ctx, r, pinned)

@@ -34,6 +34,8 @@ type Share struct {
 	Subvolumes []btrfs.UUID
 	// BeforeMassChange names the snapshot that precedes an unacknowledged mass change, or is "".
 	BeforeMassChange string
+	// BeforeAttack names the snapshot of an open alarm that has evidence of an attack, or is "".
+	BeforeAttack string
 	// Rollback is the last one of the live share, which is the first of Subvolumes. No snapshot may record it yet.
 	Rollback  model.Rollback
 	alarmsErr error // why that is unknown

@@ -176,7 +176,7 @@ func (a *API) describeRestore(
 // selectorOf reads the name or time of a snapshot.
 func (a *API) selectorOf(given string) (restore.Selector, error) {
 	if given == "" || parse.IsLatest(given) {
-		return restore.Selector{}, nil
+		return restore.Selector{IsLiteral: given != ""}, nil
 	}
 	if snapshots.IsName(given) {
 		return restore.Selector{Text: given}, nil

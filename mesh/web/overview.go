@@ -110,6 +110,8 @@ func (l locale) verdictOf(st control.Status) verdict {
 	}
 	unsafe := sharesWhere(st.Protection, isAtRisk)
 	switch {
+	case st.Verdict.Asks:
+		v.Title = say.Capital(v.Title)
 	case len(unsafe) == 1:
 		v.Title = unsafe[0] + " is at risk"
 	case len(unsafe) > 1:

@@ -55,7 +55,7 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	})
 	a.write(t, "music/new.ogg", "a good change")
 	page.press("Sync all now")
-	page.waitForText("3 of 4 shares are at risk")
+	page.waitForText("Was that you? Many files in documents, home, photos were deleted or rewritten")
 	page.waitForText("80 files in 3 shares were deleted or rewritten")
 	page.waitForText("You still have your files as they were")
 	page.checkLayout("overview-incident")

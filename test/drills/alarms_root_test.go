@@ -98,16 +98,16 @@ func (d *drill) awaitNeutralAlarm(share string) cause {
 	return warning
 }
 
-// lookAtChanges pastes the first hint of an alarm without evidence, which must only list the changes, among them lost.
+// lookAtChanges pastes the hint after "this was me" in an alarm without evidence. It must only list the changes, among them lost.
 func (d *drill) lookAtChanges(warning cause, lost string) {
 	hints := parseHints(d.live.name, warning.Hints)
-	if len(hints) == 0 || !hints[0].is("snapshot diff") {
-		d.fail(hintsAreSafe, "the first hint does not show what has changed: %q", warning.Hints)
+	if len(hints) < 2 || !hints[0].is("acknowledge") || !hints[1].is("snapshot diff") {
+		d.fail(hintsAreSafe, "the first hints do not ask for an answer and show what has changed: %q", warning.Hints)
 		return
 	}
-	if d.do(d.applianceNamed(hints[0].appliance), hints[0].args...) {
+	if d.do(d.applianceNamed(hints[1].appliance), hints[1].args...) {
 		if r := d.outputs[len(d.outputs)-1]; !strings.Contains(r.stdout, lost) {
-			d.fail(hintsLeadHome, "the first hint does not list %q: %s", lost, r)
+			d.fail(hintsLeadHome, "the second hint does not list %q: %s", lost, r)
 		}
 	}
 }

@@ -107,8 +107,8 @@ func TestEvidence_FindsAnAttackOnOneFolderOfALargeShare(t *testing.T) {
 		}
 		hints := massChangeOn(a).Hints
 		folder := slices.IndexFunc(hints.Strings(), func(hint string) bool { return strings.Contains(hint, "rollback tank:homes/pc --to ") })
-		if folder < 0 || !strings.Contains(hints[folder+1].String(), "rollback tank:homes --before-alarm") {
-			t.Fatalf("the hints are %q, want the rollback of the folder and then that of the share", hints)
+		if folder != 1 || !strings.Contains(hints[0].String(), "rollback tank:homes --before-alarm") {
+			t.Fatalf("the hints are %q, want the rollback of the share and then that of the folder", hints)
 		}
 		a.RollBack("homes/pc", massChangeOn(a).Alarms[0].Snapshot)
 		a.WantFile("homes", "pc/letter-7.txt", letters("pc", 7, 8, "first")["pc/letter-7.txt"])
@@ -167,7 +167,8 @@ func TestEvidence_AChoreGetsNeutralWords(t *testing.T) {
 		for _, m := range []*meshtest.Member{a, b} {
 			cause := massChangeOn(m)
 			wantWords(t, cause.Text.String(), "12 of 30 files", "They can be restored", "were in scans/inbox")
-			wantWords(t, cause.Hints[0].String(), "snapshot diff")
+			wantWords(t, cause.Hints[0].String(), "acknowledge")
+			wantWords(t, cause.Hints[1].String(), "snapshot diff")
 			if shown := statusAs(m, control.Change); strings.Contains(shown, "ransomware") {
 				t.Errorf("%s accuses without evidence: %s", m.Name, shown)
 			}
@@ -294,18 +295,11 @@ func TestIncident_AnOldAlarmIsLeftOutOfTheHints(t *testing.T) {
 				}
 
 				done := a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
-				wantWords(t, strings.Join(done.Warnings.Strings(), "\n"), "scans is no part of the latest incident", "rollback tank:homes --before-alarm")
-				if len(done.Shares) != 2 {
-					t.Fatalf("the plain rollback has changed %+v, want both shares", done.Shares)
+				wantWords(t, meshtest.WarningsOf(done), "scans has an alarm from another incident", "rollback tank:scans --before-alarm")
+				if len(done.Shares) != 1 {
+					t.Fatalf("the plain rollback has changed %+v, want only homes", done.Shares)
 				}
-				acknowledge(b, "homes@nas-a", "scans@nas-a")
-				for range 20 {
-					meshtest.Pause(47*time.Hour, a, b)
-					save(a, "scans", map[string]string{"diary": a.Now().String()})
-				}
-				if !a.HasSourceSnapshotWith("contract", "new work") {
-					t.Errorf("the work since the old alarm is gone: %s", a.KeptBy("scans"))
-				}
+				a.WantFile("scans", "contract", "new work")
 			})
 		})
 	}

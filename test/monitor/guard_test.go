@@ -214,8 +214,8 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 			a.Cluster.Advance(6 * time.Minute)
 		}
 		wantHints := []string{
-			"sudo btrmesh snapshot diff tank:photos 20000101T000500Z", "sudo btrmesh rollback tank:photos --before-alarm",
 			"on nas-b: sudo btrmesh acknowledge --from nas-a",
+			"sudo btrmesh snapshot diff tank:photos 20000101T000500Z", "sudo btrmesh rollback tank:photos --before-alarm",
 			"sudo btrmesh acknowledge photos --from nas-a --routine  # if this is normal for it",
 		}
 		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints.Strings(), wantHints) {
@@ -223,8 +223,8 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
 		time.Sleep(time.Minute)
-		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints.Strings(), wantHints[2:3]) {
-			a.T.Errorf("the hints after the rollback are %q, want %q", hints, wantHints[2:3])
+		if hints := a.OnlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints.Strings(), wantHints[:1]) {
+			a.T.Errorf("the hints after the rollback are %q, want %q", hints, wantHints[:1])
 		}
 
 		done, err := a.Acknowledge(a.Ctx(), control.Acknowledge{})
@@ -282,11 +282,15 @@ func TestAcknowledge_OneHintEndsTheAlarmsAtTheEndOfARelay(t *testing.T) {
 			}
 			return causes[i].Hints.Strings()
 		}
-		for _, share := range shares {
+		for i, share := range shares {
 			got := slices.DeleteFunc(hints(), func(hint string) bool { return strings.Contains(hint, "--routine") })
-			beginsWell := strings.Contains(got[0], "snapshot diff") && strings.Contains(got[1], "restore")
-			if !beginsWell || slices.Index(got, acknowledgeAll) != len(got)-1 {
-				t.Errorf("before the rollback of %s the hints are %q, want the changes, restores and then %q", share, got, acknowledgeAll)
+			answer, diff := 0, 1
+			if i > 0 { // a rollback has shown that the change was not wanted
+				answer, diff = len(got)-1, 0
+			}
+			showsRemedies := strings.Contains(got[diff], "snapshot diff") && strings.Contains(got[diff+1], "restore")
+			if !showsRemedies || slices.Index(got, acknowledgeAll) != answer {
+				t.Errorf("before the rollback of %s the hints are %q, want the changes, restores, and %q at %d", share, got, acknowledgeAll, answer)
 			}
 			a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{share}, BeforeAlarm: true}))
 			time.Sleep(3 * time.Minute)

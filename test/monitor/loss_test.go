@@ -16,6 +16,7 @@ func remove(m *meshtest.Member, share string, files map[string]string) {
 	}
 }
 
+//test:full
 func TestLoss_EmptyingARecycleBinIsNone(t *testing.T) {
 	withVaultToo(t, func(a, b *meshtest.Member) {
 		old := letters(".recycle/inbox", 100, 140, "old")
@@ -27,6 +28,7 @@ func TestLoss_EmptyingARecycleBinIsNone(t *testing.T) {
 	})
 }
 
+//test:full
 func TestLoss_OmitsFilesThatEveryPlaceIgnores(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]

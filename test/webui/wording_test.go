@@ -71,7 +71,7 @@ func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 		a.WantSynced()
 		time.Sleep(time.Minute)
 		for _, user := range []*meshtest.Browser{a, b} {
-			wantPlain(user, "/", "2 of 2 shares are at risk", "60 files in 2 shares", "Partly at risk")
+			wantPlain(user, "/", "Was that you? Many files in documents, homes were", "60 files in 2 shares", "Partly at risk")
 			wantPlain(user, "/shares", "Problems (2)")
 			for _, path := range []string{"/places", "/activity", "/appliances", "/receive", "/send", "/pools"} {
 				wantPlain(user, path)
@@ -79,7 +79,7 @@ func TestWeb_CountsWholeSharesDuringAnIncident(t *testing.T) {
 		}
 		wantPlain(a, "/shares/tank:documents")
 		wantPlain(a, "/?do=rollback&state=alarm")
-		wantPlain(a, "/doctor", "2 of 2 replicated shares at risk")
+		wantPlain(a, "/doctor", "Many files in documents, homes were")
 		if text := a.OnlyCause("guard.mass_change", 3).Text; !strings.HasPrefix(text.String(), "many files on nas-a were deleted or rewritten") {
 			a.T.Errorf("the alert says %q", text)
 		}

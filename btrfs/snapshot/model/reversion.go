@@ -124,6 +124,8 @@ type RevertedPart struct {
 	Ignored ignore.Filter `json:"ignored,omitzero"`
 	// Gaps has the escaped paths of the files that To lacks because they were unreadable.
 	Gaps []string `json:"gaps,omitempty"`
+	// KeepsReadable means that the readable files which To lacks stay, as in the rollback of an attack.
+	KeepsReadable bool `json:"keeps_readable,omitempty"`
 
 	// Altered counts the files of To that programs had changed or deleted again when a rollback finished.
 	Altered int64 `json:"altered,omitempty"`

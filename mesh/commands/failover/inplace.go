@@ -24,6 +24,7 @@ func (t *takingOver) inPlace(
 		return revert.Change{}, err
 	}
 	o.As = former.Name
+	o.Purpose = restore.ForPromotion
 	o.Accept.Damage = false // salvaged files cannot be restored in place
 	if err := o.Finder.Check(c, r.Address, o.Accept); err != nil {
 		return revert.Change{}, err
@@ -60,6 +61,7 @@ func (t *takingOver) inPlace(
 	if t.dry {
 		return change, nil
 	}
+	change.Notices = append(change.Notices, o.PinAttacked(ctx, c)...)
 	begun, err := t.Reverts.Begin(ctx, p)
 	if err != nil {
 		return revert.Change{}, err

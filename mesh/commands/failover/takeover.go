@@ -169,6 +169,8 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 	if err != nil {
 		return revert.Change{}, err
 	}
+	writer, _ := t.Inventory.Current().Writer(r.Route())
+	o.Snapshot.IsLiteral = t.req.Back || writer.HasSentLast() // a handover moves the share as it is
 	o.Progress = t.progress
 	o.HandedOver = t.handedOverIn(r)
 	c, err := o.Choose(ctx)

@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
+	"btrmesh/mesh/facts/incident"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
@@ -122,17 +123,20 @@ func (c *shareIndex) addTask(t state.Task, share btrfs.Share) {
 
 func (c *shareIndex) shares() (list []browse.Share) {
 	inv := c.Inventory.Current()
+	changes := incident.Of(inv, c.Inventory.Me)
 	for _, s := range c.own {
 		share := c.describeOwn(s)
 		for _, replica := range inv.CopiesOf(s.UUID) {
 			share.BeforeMassChange = cmp.Or(share.BeforeMassChange, replica.MassChange.Snapshot)
 		}
+		share.BeforeAttack = changes.Of(incident.Share{Pool: s.pool.Name, Name: s.Name}).BeforeAttack()
 		list = append(list, share)
 	}
 	described := map[string]bool{}
 	for i, name := range inv.ShareNames(c.replicas) {
 		r := c.replicas[i]
 		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
+		beforeAttack := incident.OfAlarms(r.Alarms).BeforeAttack()
 		addresses := []string{byID + pool, r.Name + pool}
 		if !r.Pool.IsVault() {
 			addresses = append(addresses, path.Join(r.Path, "latest"))
@@ -140,8 +144,8 @@ func (c *shareIndex) shares() (list []browse.Share) {
 		list = append(list, browse.Share{
 			Name: r.Name + pool, Addresses: addresses,
 			Family: r.Source + pool, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
-			BeforeMassChange: r.MassChange.Snapshot,
-			Locations:        c.replicaLocations([]replicaRef{refOf(r)}), IsRedundant: true,
+			BeforeMassChange: r.MassChange.Snapshot, BeforeAttack: beforeAttack,
+			Locations: c.replicaLocations([]replicaRef{refOf(r)}), IsRedundant: true,
 		})
 		if !described[byID] {
 			described[byID] = true
@@ -149,7 +153,7 @@ func (c *shareIndex) shares() (list []browse.Share) {
 				Name: r.Name, Addresses: []string{byID, r.Name}, Locations: c.replicaLocations(c.siblings(r)),
 				Nickname: name.Present, Aliases: append(name.At(r.From), name.Former),
 				Family: r.Source, Path: browse.NestingPath(r.Replica, name), Subvolumes: browse.SubvolumesOf(r.Replica),
-				BeforeMassChange: r.MassChange.Snapshot, IsRedundant: c.belongsToOwnShare(r),
+				BeforeMassChange: r.MassChange.Snapshot, BeforeAttack: beforeAttack, IsRedundant: c.belongsToOwnShare(r),
 			})
 		}
 	}

@@ -68,6 +68,7 @@ func (o *Order) Assemble(ctx context.Context, p Planned, finish func(*Assembling
 		if err == nil {
 			a.Built.Plan.Space = p.Plan.Space // as it was before the transfers
 			a.Notices = append(a.Notices, o.PinMovedFiles(ctx, a.Notices)...)
+			a.Notices = append(a.Notices, o.PinAttacked(ctx, a.Choice)...)
 			err = finish(a)
 		}
 		err = errors.Join(err, assembly.Close())
@@ -238,7 +239,7 @@ func (a *Assembling) snapshot(ctx context.Context, c StoredCopy, from receive.Re
 func (a *Assembling) noteRestorations() error {
 	for _, one := range a.Placed {
 		var declined []model.Snapshot
-		if a.Named {
+		if a.isDeliberate(one.Path) {
 			declined = a.Finder.HistoryOf(one.Snapshot.Share, a.Finder.TasksOf(one.Snapshot))
 		}
 		restoration := model.Restoration{

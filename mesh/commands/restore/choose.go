@@ -14,15 +14,16 @@ import (
 	"btrmesh/state"
 )
 
-// Selector selects a snapshot. The zero value selects the newest intact one.
+// Selector selects a snapshot. The zero value selects the newest intact one, or the last readable one after an attack.
 type Selector struct {
 	Text   string    // as the user gave it; the name, if Before is zero
 	Before time.Time // the snapshot with the latest time that is not after this one
 
 	PartsUntil time.Time // see nesting.Options.Until
+	IsLiteral  bool      // without Text, it selects the newest one even after an attack
 }
 
-// IsNewest reports whether s is the zero value.
+// IsNewest reports whether s has neither a name nor a time.
 func (s Selector) IsNewest() bool { return s.Text == "" }
 
 // Tolerance lists the shortfalls that the owner accepts.
@@ -56,6 +57,7 @@ type Choice struct {
 	Named  bool   // it was chosen over any newer one, usually by the owner
 
 	FormerFolders []FormerFolder
+	attacked      map[string]model.Snapshot // by path: the newest snapshots that were passed over for their unreadable files
 
 	modified *receive.Received // root, if it has changed in the pool and the owner asks for it nevertheless
 }
@@ -96,11 +98,14 @@ func (s Selector) choose(history []model.Snapshot, accept Tolerance) (c Choice, 
 }
 
 // complete adds the parts of the chosen snapshot.
-func (o *Order) complete(c Choice) Choice {
+func (o *Order) complete(c Choice) Choice { return o.completeUntil(c, o.Snapshot.PartsUntil) }
+
+// completeUntil is like complete, with another value for Selector.PartsUntil.
+func (o *Order) completeUntil(c Choice, until time.Time) Choice {
 	if o.Task != nil {
 		c.Root = o.Finder.asWrittenBy(*o.Task, c.Root)
 	}
-	options := nesting.Options{Newest: !c.Named, Until: o.Snapshot.PartsUntil, AcceptDamage: o.Accept.Damage, Unlisted: o.HandedOver}
+	options := nesting.Options{Newest: !c.Named, Until: until, AcceptDamage: o.Accept.Damage, Unlisted: o.HandedOver}
 	c.RestorePoint = nesting.Resolve(c.Root, o.Finder, options)
 	placeholders := o.placeholdersIn(c.Root)
 	for i, p := range c.Parts {

@@ -23,8 +23,7 @@ var errNotContinued = errors.New("no task of this appliance continues its replic
 // PinMovedFiles pins the snapshots that notices name for moved files, if o replaces a lost share. The next run could delete
 // them, so the call belongs between fetching the share and publishing it. The share matters more, so a failure is only a notice.
 func (o *Order) PinMovedFiles(ctx context.Context, notices []finding.Notice) (results []finding.Notice) {
-	takesOwnName := o.Purpose == ForCopy && o.Task != nil && o.As == o.Task.Share
-	if o.Purpose != ForRecovery && !takesOwnName {
+	if o.Purpose != ForRecovery && !o.takesOwnName() {
 		return nil
 	}
 	now := o.Now()
@@ -45,6 +44,10 @@ func (o *Order) PinMovedFiles(ctx context.Context, notices []finding.Notice) (re
 		results = append(results, result)
 	}
 	return results
+}
+
+func (o *Order) takesOwnName() bool {
+	return o.Purpose == ForCopy && o.Task != nil && o.As == o.Task.Share
 }
 
 func (o *Order) pinWithParts(ctx context.Context, root model.Snapshot, pin model.Pin) error {

@@ -14,7 +14,10 @@ import (
 // findings returns what speaks against restoring one subvolume of a choice from a copy.
 func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []finding.Notice {
 	var notices []finding.Notice
-	if !c.Named {
+	if newest, isAttacked := c.attacked[part.Path]; isAttacked {
+		notices = append(notices, finding.Of(finding.AttackPassedOver{Readable: part.Snapshot.Name, Newest: newest.Name}))
+	}
+	if !c.isDeliberate(part.Path) {
 		restored := part.Snapshot
 		restored.Provenance.Ignored = from.Provenance.Ignored
 		notices = o.Finder.otherTips(restored)
@@ -46,7 +49,7 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []finding
 		notices = append(notices, modifications(c, *o.Replica)...)
 	}
 	notices = append(notices, o.reportedDefects(part.Snapshot, from)...)
-	for _, gap := range o.gapsHidingNewer(c, from) {
+	for _, gap := range o.gapsHidingNewer(c, part, from) {
 		notices = append(notices, finding.Of(finding.NewerMayExist{Appliance: gap.Appliance, Pool: gap.Pool, Problem: gap.Reason}))
 	}
 	if part.Path == "." {
@@ -120,11 +123,11 @@ func (o *Order) unsearched(s model.Snapshot) []model.Gap {
 
 // gapsHidingNewer returns the places that were not searched, and to which a local task may have sent something
 // newer than the copy that a restore of the newest state uses.
-func (o *Order) gapsHidingNewer(c Choice, from StoredCopy) []model.Gap {
+func (o *Order) gapsHidingNewer(c Choice, part nesting.Part, from StoredCopy) []model.Gap {
 	// The pool that takes the snapshots always keeps the newest, so nothing elsewhere is newer.
 	isNewestTaken := from.Shelf == nil && from.Origin == from.Local && c.passed == ""
 	tasks := o.Finder.TasksOf(from.Snapshot)
-	if c.Named || isNewestTaken || len(tasks) == 0 {
+	if c.isDeliberate(part.Path) || isNewestTaken || len(tasks) == 0 {
 		return nil
 	}
 	history := o.Finder.HistoryOf(from.Share, tasks)

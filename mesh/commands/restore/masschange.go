@@ -11,8 +11,23 @@ import (
 
 // massChangeBefore names the first snapshot that precedes both an unacknowledged mass change and s, or returns "".
 func (f *Finder) massChangeBefore(s model.Snapshot) string {
+	history := f.HistoryOf(s.Share, f.TasksOf(s))
+	return firstPinned(history, f.massChangesBefore(s, history))
+}
+
+// firstPinned names the earliest snapshot of some alarms, or returns "".
+func firstPinned(history []model.Snapshot, alarms []Bound) (first string) {
+	for _, alarm := range alarms {
+		if first == "" || isEarlierIn(history, alarm.Snapshot, first) {
+			first = alarm.Snapshot
+		}
+	}
+	return first
+}
+
+// massChangesBefore returns the tightest bounds of the unacknowledged mass changes whose results s may have.
+func (f *Finder) massChangesBefore(s model.Snapshot, history []model.Snapshot) []Bound {
 	tasks := f.TasksOf(s)
-	history := f.HistoryOf(s.Share, tasks)
 	var bounds []Bound
 	add := func(alarms []model.Alarm, in inventory.Copy, there []model.Snapshot) {
 		for _, alarm := range seq.Filter(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange }) {
@@ -37,17 +52,10 @@ func (f *Finder) massChangeBefore(s model.Snapshot) string {
 	add(unreported, inventory.Copy{}, history)
 	wasRolledBack := slices.ContainsFunc(history, func(later model.Snapshot) bool { return later.Declines(s) })
 	followsRollback := len(s.Provenance.Forks) > 0 || !s.Provenance.Rollback.To.IsZero()
-	first := s.Name
-	for _, alarm := range Tightest(bounds) {
+	return seq.Filter(Tightest(bounds), func(alarm Bound) bool {
 		isOver := alarm.Reversed && !wasRolledBack && followsRollback
-		if !isOver && isEarlierIn(history, alarm.Snapshot, first) {
-			first = alarm.Snapshot
-		}
-	}
-	if first == s.Name {
-		return ""
-	}
-	return first
+		return !isOver && isEarlierIn(history, alarm.Snapshot, s.Name)
+	})
 }
 
 // isEarlierIn reports whether the snapshot called a precedes that called b. If the history lacks one, their times decide.

@@ -117,7 +117,7 @@ func (o *Order) chooseAmongKnown() (Choice, error) {
 	if err != nil {
 		return Choice{}, err
 	}
-	return o.limitToFolder(o.passOverEmpty(o.complete(c), history))
+	return o.limitToFolder(o.passOverAttack(o.passOverEmpty(o.complete(c), history)))
 }
 
 // keepersOf returns the tasks that hold a fetched snapshot as a parent, because their targets may have it too. That

@@ -233,7 +233,7 @@ func (svc *Service) revertPart(ctx context.Context, a *Attempt, part model.Rever
 	}
 	_, err = a.pool.Revert(ctx, inplace.RevertRequest{
 		Share: live, To: part.To, Ignored: part.Ignored, Keep: placeholders(a.Parts, part.Path), Progress: p.Percent(name, "restored"),
-		Folder: a.FolderOf(part), MayRemoveFolder: a.Kind == model.Undone, Gaps: part.Gaps,
+		Folder: a.FolderOf(part), MayRemoveFolder: a.Kind == model.Undone, Gaps: part.Gaps, KeepsReadable: part.KeepsReadable,
 		From: part.From, Moved: movedOutOf(a.Parts, part.Path, live),
 		Saved:     saved,
 		SaveAgain: func() (btrfs.UUID, error) { return svc.pinAgain(ctx, a, live) },

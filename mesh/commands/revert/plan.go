@@ -40,6 +40,8 @@ type Plan struct {
 	replaces    *model.Reversion // the unfinished reversion of the same share, if any
 	KeepSaved   bool             // the present state may have work that exists nowhere else, so its pin does not expire
 	LeavesWork  bool             // like KeepSaved, but a comparison supports it, so status reports the pin
+
+	KeepsReadable bool // see model.RevertedPart
 }
 
 // Step is one subvolume of a Plan.
@@ -231,7 +233,7 @@ func (p *Plan) parts() []model.RevertedPart {
 	for i, step := range p.Steps {
 		parts[i] = model.RevertedPart{
 			Path: step.Path, Share: step.Live.UUID, To: step.To, Ignored: step.Snapshot.Provenance.Ignored, Replica: step.Replica, Ends: step.Ends,
-			From: step.dir, Gaps: step.gaps(),
+			From: step.dir, Gaps: step.gaps(), KeepsReadable: p.KeepsReadable,
 		}
 	}
 	return parts

@@ -226,7 +226,7 @@ func (s *Staging) compare(ctx context.Context, p *Plan, step *Step, to btrfs.UUI
 	if step.IsLive() {
 		step.Files, err = p.planAroundFolders(ctx, step, inplace.RevertRequest{
 			Share: step.Live.Share, To: to, From: step.dir, Ignored: ignored, Keep: placeholders(p.parts(), step.Path),
-			Folder: p.folderOf(step), MayRemoveFolder: p.Kind == model.Undone, Gaps: step.gaps(),
+			Folder: p.folderOf(step), MayRemoveFolder: p.Kind == model.Undone, Gaps: step.gaps(), KeepsReadable: p.KeepsReadable,
 			Verify: !s.dry, Progress: s.progress.Percent(step.Live.Name, "checked"),
 		})
 	} else {

@@ -49,6 +49,7 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 	}
 	p.Notices = append(p.Notices, o.ContinueReplicas(ctx, filled)...)
 	p.Notices = append(p.Notices, o.PinMovedFiles(ctx, chosen.Notices)...)
+	p.Notices = append(p.Notices, o.PinAttacked(ctx, chosen.Choice)...)
 	if err := p.checkStillVacant(ctx); err != nil {
 		return restore.Built{}, err
 	}

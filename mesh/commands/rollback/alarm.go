@@ -134,30 +134,30 @@ func (in rollbackPool) liveFirst(node *sharetree.Node[inventory.Task]) []invento
 // isOpen is false if rollbacks have already reversed its mass changes.
 func (r *rollingBack) beforeAlarm(
 	ctx context.Context, in rollbackPool, share string, t state.Task,
-) (which restore.Selector, isOpen bool, err error) {
+) (which destination, isOpen bool, err error) {
 	alarms, err := r.alarmsOf(ctx, in, share)
 	if err != nil {
-		return restore.Selector{}, false, err
+		return destination{}, false, err
 	}
 	if c, isHit := r.casualty(in.UUID, share); isHit && len(alarms.nested) == 0 {
-		return restore.Selector{Text: c.Snapshot}, true, nil
+		return destination{Selector: restore.Selector{Text: c.Snapshot}}, true, nil
 	}
 	open := slices.Concat(alarms.own, alarms.nested)
 	switch isNamed := len(r.req.Shares) > 0; {
 	case !alarms.raised:
-		return restore.Selector{}, false, errNoAlarm("neither " + share + " nor a subvolume in it").
+		return destination{}, false, errNoAlarm("neither " + share + " nor a subvolume in it").
 			Hint(hint.SnapshotList.For(share))
 	case len(open) == 0:
 		r.addUnchanged(in, in.shares[share], "", alarms.notices...)
-		return restore.Selector{}, false, nil
+		return destination{}, false, nil
 	case !isNamed && len(alarms.own) == 0: // the subvolumes inside it have their own turn
-		return restore.Selector{}, false, nil
+		return destination{}, false, nil
 	}
 	first, earlier := lastIncident(open)
 	if earlier != "" {
 		r.result.Notices = append(r.result.Notices, finding.Notice{Share: share, Finding: finding.EarlierAlarm{Snapshot: earlier}})
 	}
-	which = restore.Selector{Text: first}
+	which = destination{Selector: restore.Selector{Text: first}, isAttack: r.wasAttacked(share, open)}
 	history := in.finder.HistoryOf(t.ShareUUID, in.finder.SiblingsOf(t))
 	if root, found := which.Find(history); found {
 		deciding := seq.Filter(alarms.own, func(b restore.Bound) bool { return b.Snapshot == root.Name })
@@ -170,7 +170,7 @@ func (r *rollingBack) beforeAlarm(
 	}
 	// The alarm belongs to a nested subvolume with its own schedule.
 	if which.Before, err = time.Parse(restore.SnapshotLayout, first); err != nil {
-		return restore.Selector{}, false, problem.Errorf(problem.CodeSnapshotNotFound, "%s has no snapshot %.40q.", share, first)
+		return destination{}, false, problem.Errorf(problem.CodeSnapshotNotFound, "%s has no snapshot %.40q.", share, first)
 	}
 	which.PartsUntil = which.Before
 	return which, true, nil

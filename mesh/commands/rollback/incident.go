@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/incident"
+	"btrmesh/mesh/facts/sharetree"
 )
 
 // lastIncident returns the snapshot that precedes the latest series of alarms. earlier names the snapshot of an
@@ -151,20 +152,33 @@ func outOfReach(bounds []restore.Bound) (restore.Bound, bool) {
 	return restore.Bound{}, false
 }
 
-// keepIfOlder protects the present state of a share that the request did not name, if only an older alarm has selected it.
-// It may have months of work since.
-func (r *rollingBack) keepIfOlder(p *revert.Plan, target revert.Target, snapshot string) {
-	if !r.req.BeforeAlarm || len(r.req.Shares) > 0 {
-		return
-	}
+// inLatestIncident returns those of the alarmed subvolumes that the latest incident has hit. The others may have months of work since.
+func (r *rollingBack) inLatestIncident(alarmed []revert.Target) (hit []revert.Target) {
 	changes := incident.Of(r.Inventory.Current(), r.Me)
-	if !changes.IsOlder(incident.Share{Pool: target.PoolName, Name: target.Share}) {
-		return
+	isCasualty := func(c incident.Change) bool { // an earlier rollback of the incident has raised its alarm
+		return c.Alarms[0].NeedsOwnDecision() && c.Raised().After(changes.Latest()[0].Raised())
 	}
-	older := finding.OlderIncident{Snapshot: snapshot}
-	for _, s := range changes.Latest().Shares() {
-		older.Latest = append(older.Latest, s.Address())
+	var others []incident.Share
+	for _, t := range alarmed {
+		share := incident.Share{Pool: t.PoolName, Name: t.Share}
+		switch outside := changes.Outside(share); {
+		case len(outside) == 0 || slices.ContainsFunc(outside, isCasualty):
+			hit = append(hit, t)
+		case len(outside.Open()) > 0 && !slices.Contains(others, share):
+			others = append(others, share)
+		}
 	}
-	p.KeepSaved = true
-	r.result.Notices = append(r.result.Notices, finding.Notice{Share: target.Share, Finding: older})
+	reverted := sharetree.Arrange(hit, func(t revert.Target) (pool, name string) { return t.PoolName, t.Share })
+	for _, share := range others {
+		if !reverted.At(share.Pool, share.Name).IsCovered() {
+			r.result.Notices = append(r.result.Notices, finding.Notice{Share: share.Name, Finding: finding.OtherIncident{Address: share.Address()}})
+		}
+	}
+	return hit
+}
+
+// wasAttacked reports whether there is evidence for one of the open alarms of a share, or for an incident that includes it.
+func (r *rollingBack) wasAttacked(share string, open []restore.Bound) bool {
+	latest := incident.Of(r.Inventory.Current(), r.Me).Latest()
+	return slices.ContainsFunc(open, restore.Bound.HasEvidence) || (latest.HasEvidence() && len(latest.In(share)) > 0)
 }

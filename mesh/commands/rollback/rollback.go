@@ -24,7 +24,7 @@ import (
 
 // Request selects shares and their state. At most one of BeforeAlarm, Undo and Resume is set, and then To is unused.
 type Request struct {
-	Shares      []revert.Target // with BeforeAlarm, none means all that have an alarm
+	Shares      []revert.Target // with BeforeAlarm, none means those of the latest incident
 	To          restore.Selector
 	BeforeAlarm bool
 	Undo        bool
@@ -128,7 +128,7 @@ func (r *rollingBack) targets(ctx context.Context) ([]revert.Target, error) {
 		}
 		r.result.Casualties, r.result.CasualtiesErr = r.req.FindCasualties(ctx)
 		if len(targets) == 0 {
-			targets = alarmed
+			targets = r.inLatestIncident(alarmed)
 		}
 		if len(targets) == 0 {
 			return nil, errNoAlarm("no share of " + r.Name())
@@ -228,6 +228,12 @@ func (r *rollingBack) taskOf(in rollbackPool, share string) (state.Task, error) 
 		Hint(hint.Protect.For(share))
 }
 
+// destination is the state that a share returns to.
+type destination struct {
+	restore.Selector
+	isAttack bool // it precedes an attack with evidence
+}
+
 // planShare adds the work for one share. It reports whether that includes the subvolumes inside the share.
 func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, target revert.Target, t state.Task) (includesNested bool, err error) {
 	share := target.Share
@@ -242,15 +248,15 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, target rev
 	case r.req.Undo:
 		return true, r.planUndo(ctx, in, live, target.Folder)
 	}
-	which := r.req.To
-	which.PartsUntil = which.Before
+	back := destination{Selector: r.req.To}
+	back.PartsUntil = back.Before
 	if r.req.BeforeAlarm {
 		var isOpen bool
-		if which, isOpen, err = r.beforeAlarm(ctx, in, share, t); err != nil || !isOpen {
+		if back, isOpen, err = r.beforeAlarm(ctx, in, share, t); err != nil || !isOpen {
 			return false, err
 		}
 	}
-	o := r.orderOf(in, t, share, which)
+	o := r.orderOf(in, t, share, back.Selector)
 	o.Folder = target.Folder
 	if !exists {
 		r.deleted = append(r.deleted, o)
@@ -265,9 +271,9 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, target rev
 	if last, found := in.reversions.OfFolder(live.UUID, p.Folder); found && last.Snapshot == c.Root.Name { // the command is repeated
 		p.Notices = append(p.Notices, revert.InterimPins(in.finder, last)...)
 	}
-	r.keepIfOlder(p, target, c.Root.Name)
+	p.KeepsReadable = back.isAttack
 	r.plans = append(r.plans, p)
-	if which.IsNewest() && !r.req.Exact {
+	if back.IsNewest() && !r.req.Exact {
 		r.planLostParts(ctx, in, target, c.Choice)
 	}
 	return true, p.Match(ctx, o, in.shares, live, c)

@@ -101,8 +101,8 @@ type Scope struct {
 
 // FolderHint is the command that rolls back only the folder of a mass change. The zero value means none.
 type FolderHint struct {
-	Hint     hint.Hint
-	Precedes hint.List // the hints that roll back whole shares
+	Hint    hint.Hint
+	Follows hint.List // the hints that roll back whole shares
 }
 
 // ID returns the identity that c has as a cause.

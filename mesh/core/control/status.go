@@ -110,6 +110,9 @@ type Verdict struct {
 	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica or of a file
 	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks
 
+	// Asks means that the only problem is a mass change without evidence, so Text asks whether the owner made it.
+	Asks bool `json:"-"`
+
 	// LeftOut lists the entries of WithoutTask that the policies omit on purpose.
 	LeftOut []string `json:"left_out,omitempty"`
 

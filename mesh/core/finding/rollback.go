@@ -87,16 +87,12 @@ func (f EarlierAlarm) explain(subject string) hint.Hint {
 	return hint.Say("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, phrase.Snapshot(f.Snapshot))
 }
 
-// OlderIncident means that a share is rolled back although the latest incident has not hit it.
-type OlderIncident struct {
-	Snapshot string
-	Latest   []string // the shares that it has hit
-}
+// OtherIncident means that a share is not rolled back, because its alarm is no part of the latest incident.
+type OtherIncident struct{ Address string }
 
-func (f OlderIncident) explain(subject string) hint.Hint {
-	return step.RollBackAlarm(f.Latest...).
-		Introf("%s is no part of the latest incident, but returns to snapshot %s because of an older alarm. "+
-			"Its present state stays pinned until you unpin it. To leave it alone, run", subject, phrase.Snapshot(f.Snapshot))
+func (f OtherIncident) explain(subject string) hint.Hint {
+	return step.RollBackAlarm(f.Address).
+		Introf("%s has an alarm from another incident, which this leaves alone. To reverse that too, run", subject)
 }
 
 // EarlierRollback means that an undo reverses only the last of several rollbacks.

@@ -1,6 +1,8 @@
 package finding
 
 import (
+	"time"
+
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
@@ -42,6 +44,34 @@ type AfterMassChange struct{ Snapshot string }
 
 func (f AfterMassChange) explain(subject string) hint.Hint {
 	return about(subject, "many files were deleted or rewritten after the earlier snapshot %s", phrase.Snapshot(f.Snapshot))
+}
+
+// AttackPassedOver means that the last readable state is restored instead of the newest, because an alarm has evidence.
+type AttackPassedOver struct{ Readable, Newest string }
+
+func (f AttackPassedOver) explain(subject string) hint.Hint {
+	return about(subject, "possible ransomware: this is the last readable state, snapshot %s. Later work is in the newest one, %s",
+		phrase.Snapshot(f.Readable), phrase.Snapshot(f.Newest))
+}
+
+// AttackedStatePinned means that the newest snapshot of an AttackPassedOver is kept for a while.
+type AttackedStatePinned struct {
+	Snapshot string
+	Until    time.Time
+}
+
+func (f AttackedStatePinned) explain(subject string) hint.Hint {
+	return about(subject, "snapshot %s is pinned until %s", phrase.Snapshot(f.Snapshot), f.Until.Format(time.DateOnly))
+}
+
+// AttackedStateNotPinned means that the newest snapshot of an AttackPassedOver may expire.
+type AttackedStateNotPinned struct {
+	Snapshot string
+	Problem  phrase.Text
+}
+
+func (f AttackedStateNotPinned) explain(subject string) hint.Hint {
+	return about(subject, "take any later work from snapshot %s now, because it could not be pinned: %s", phrase.Snapshot(f.Snapshot), f.Problem)
 }
 
 // Omitted means that some nested subvolumes have no task.

@@ -112,10 +112,18 @@ func (p Protection) countHolders(matches func(Copy) bool) int {
 
 // HasAlarm reports whether a snapshot of the share, here or in a copy, awaits the owner's decision.
 func (p Protection) HasAlarm(kind model.AlarmKind) bool {
-	isOfKind := func(a model.Alarm) bool { return a.Kind == kind }
-	inCopy := slices.ContainsFunc(p.Copies, func(c Copy) bool { return slices.ContainsFunc(c.Alarms, isOfKind) })
-	onSource := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return slices.ContainsFunc(t.ShareAlarms(), isOfKind) })
-	return inCopy || onSource
+	return slices.ContainsFunc(p.Alarms(), func(a model.Alarm) bool { return a.Kind == kind })
+}
+
+// Alarms returns the alarms of the share's snapshots, here and in its copies.
+func (p Protection) Alarms() (alarms []model.Alarm) {
+	for _, c := range p.Copies {
+		alarms = append(alarms, c.Alarms...)
+	}
+	for _, t := range p.Tasks {
+		alarms = append(alarms, t.ShareAlarms()...)
+	}
+	return alarms
 }
 
 // Interval returns the longest time between two runs of a working task.

@@ -62,6 +62,9 @@ func Of(inv *inventory.Inventory, source certs.ID) Changes {
 	return group(alarms)
 }
 
+// OfAlarms returns the mass changes that the alarms of one subvolume show.
+func OfAlarms(alarms []model.Alarm) Changes { return group(map[Share][]model.Alarm{{}: alarms}) }
+
 func group(alarms map[Share][]model.Alarm) (all Changes) {
 	for share, list := range alarms {
 		all = append(all, changesIn(share, seq.Filter(list, func(a model.Alarm) bool { return a.Kind == model.MassChange }))...)
@@ -108,17 +111,37 @@ func joinAttacks(changes []Change) (joined []Change) {
 }
 
 // Latest returns the last series of changes without a gap of model.IncidentGap. If some of those have evidence of an attack,
-// it returns only them, because the others may be honest work.
+// it returns only them and the changes of the same runs, because the others may be honest work.
 func (all Changes) Latest() Changes {
 	first := max(len(all)-1, 0)
 	for first > 0 && all[first].Raised().Sub(all[first-1].Raised()) <= model.IncidentGap {
 		first--
 	}
 	series := all[first:]
-	if series.HasEvidence() {
-		return seq.Filter(series, Change.HasEvidence)
+	attacks := seq.Filter(series, Change.HasEvidence)
+	if len(attacks) == 0 {
+		return series
 	}
-	return series
+	return seq.Filter(series, func(c Change) bool { return c.HasEvidence() || slices.ContainsFunc(attacks, c.accompanies) })
+}
+
+// accompanies reports whether c was seen in another subvolume by the same round of runs as an attack.
+func (c Change) accompanies(attack Change) bool {
+	const maxLead, maxLag = 30 * time.Second, 15 * time.Minute // a run may wait for those before it
+	// A change that is nearer to the last good snapshot belongs to the round of that.
+	lead := min(maxLead, max(attack.Raised().Sub(attack.lastGood())/2, 0))
+	lag := c.Raised().Sub(attack.Raised())
+	return c.Share != attack.Share && -lead <= lag && lag <= maxLag
+}
+
+// lastGood returns the time by which the pinned snapshot of the first alarm was taken, or zero if its name does not tell.
+func (c Change) lastGood() time.Time {
+	const nameLayout = "20060102T150405Z"
+	taken, err := time.Parse(nameLayout, c.Alarms[0].Snapshot)
+	if err != nil {
+		return time.Time{}
+	}
+	return taken.Add(time.Second)
 }
 
 // HasEvidence reports whether any of the changes has evidence of an attack.
@@ -150,12 +173,24 @@ func (all Changes) Shares() (shares []Share) {
 	return slices.Compact(shares)
 }
 
-// IsOlder reports whether all changes of a subvolume precede the latest incident, and are no part of that.
-func (all Changes) IsOlder(share Share) bool {
-	latest := all.Latest()
-	own := seq.Filter(all, func(c Change) bool { return c.Share == share })
-	if len(own) == 0 || slices.Contains(latest.Shares(), share) {
-		return false
+// Outside returns the changes of a subvolume if none of them belongs to the latest incident.
+func (all Changes) Outside(share Share) Changes {
+	if slices.Contains(all.Latest().Shares(), share) {
+		return nil
 	}
-	return !own[len(own)-1].Raised().After(latest[0].Raised())
+	return all.Of(share)
+}
+
+// Of returns the changes in one subvolume.
+func (all Changes) Of(share Share) Changes {
+	return seq.Filter(all, func(c Change) bool { return c.Share == share })
+}
+
+// BeforeAttack names the snapshot that precedes the latest open attack among the changes of one subvolume, or returns "".
+func (all Changes) BeforeAttack() string {
+	attacks := Changes(seq.Filter(all.Open(), Change.HasEvidence)).Latest()
+	if len(attacks) == 0 {
+		return ""
+	}
+	return seq.Filter(attacks[0].Alarms, model.Alarm.HasEvidence)[0].Snapshot
 }

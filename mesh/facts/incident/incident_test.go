@@ -24,20 +24,20 @@ func TestLatest(t *testing.T) {
 	for name, c := range map[string]struct {
 		docs, photos []model.Alarm
 		want         []Share
-		isDocsOlder  bool
 	}{
-		"one event":                  {[]model.Alarm{alarm(1, 2, 0, 0)}, []model.Alarm{alarm(1, 2, 29, 0)}, []Share{docs, photos}, false},
-		"an old alarm":               {[]model.Alarm{alarm(1, 2, 0, 0)}, []model.Alarm{alarm(1, 2, 31, 0)}, []Share{photos}, true},
-		"an old alarm with evidence": {[]model.Alarm{alarm(1, 2, 0, 20)}, []model.Alarm{alarm(1, 2, 31, 0)}, []Share{photos}, true},
-		"a chore before an attack":   {[]model.Alarm{alarm(1, 2, 0, 0)}, []model.Alarm{alarm(1, 2, 1, 20)}, []Share{photos}, true},
-		"a chore after an attack":    {[]model.Alarm{alarm(1, 2, 2, 0)}, []model.Alarm{alarm(1, 2, 1, 20)}, []Share{photos}, false},
+		"one event":                  {[]model.Alarm{alarm(1, 2, 0, 0)}, []model.Alarm{alarm(1, 2, 29, 0)}, []Share{docs, photos}},
+		"an old alarm":               {[]model.Alarm{alarm(1, 2, 0, 0)}, []model.Alarm{alarm(1, 2, 31, 0)}, []Share{photos}},
+		"an old alarm with evidence": {[]model.Alarm{alarm(1, 2, 0, 20)}, []model.Alarm{alarm(1, 2, 31, 0)}, []Share{photos}},
+		"a chore before an attack":   {[]model.Alarm{alarm(1, 2, 0, 0)}, []model.Alarm{alarm(1, 2, 1, 20)}, []Share{photos}},
+		"a chore after an attack":    {[]model.Alarm{alarm(1, 2, 2, 0)}, []model.Alarm{alarm(1, 2, 1, 20)}, []Share{photos}},
+		"emptied in the same run":    {[]model.Alarm{alarm(1, 2, 1, 0)}, []model.Alarm{alarm(1, 2, 1, 20)}, []Share{docs, photos}},
 		"a disk returns with a chore": {
-			[]model.Alarm{alarm(1, 2, 0, 0), alarm(1, 9, 99, 0)}, []model.Alarm{alarm(1, 2, 98, 0)}, []Share{photos}, true,
+			[]model.Alarm{alarm(1, 2, 0, 0), alarm(1, 9, 99, 0)}, []model.Alarm{alarm(1, 2, 98, 0)}, []Share{photos},
 		},
 	} {
 		changes := group(map[Share][]model.Alarm{docs: c.docs, photos: c.photos})
-		if got := changes.Latest().Shares(); !slices.Equal(got, c.want) || changes.IsOlder(docs) != c.isDocsOlder {
-			t.Errorf("%s: the latest incident has %v, want %v; docs is older: %t", name, got, c.want, changes.IsOlder(docs))
+		if got := changes.Latest().Shares(); !slices.Equal(got, c.want) || (changes.Outside(docs) == nil) != slices.Contains(c.want, docs) {
+			t.Errorf("%s: the latest incident has %v, want %v; outside it: %v", name, got, c.want, changes.Outside(docs))
 		}
 	}
 }
@@ -56,6 +56,25 @@ func TestChangesIn_CountsEachEventOnce(t *testing.T) {
 	} {
 		if got := changesIn(Share{}, c.alarms); len(got) != c.want {
 			t.Errorf("%s: the changes are %+v, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestChanges_BeforeAttack(t *testing.T) {
+	reversed := alarm(1, 2, 0, 20)
+	reversed.Reversed = true
+	for name, c := range map[string]struct {
+		alarms []model.Alarm
+		want   string
+	}{
+		"a chore":                  {[]model.Alarm{alarm(1, 2, 0, 0)}, ""},
+		"a rollback":               {[]model.Alarm{reversed}, ""},
+		"an attack after a chore":  {[]model.Alarm{alarm(1, 2, 0, 0), alarm(3, 4, 1, 20)}, "d"},
+		"an attack in two runs":    {[]model.Alarm{alarm(1, 2, 0, 20), alarm(3, 4, 1, 20)}, "b"},
+		"an attack after an older": {[]model.Alarm{alarm(1, 2, 0, 20), alarm(3, 4, 99, 20)}, "d"},
+	} {
+		if got := OfAlarms(c.alarms).BeforeAttack(); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

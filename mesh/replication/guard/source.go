@@ -99,16 +99,16 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	}
 	review := *previous.Review
 	review.Files += changes.Added - changes.Deleted
+	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.LossRequest {
+		return btrfs.LossRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved(), Ignored: ignored}
+	}}
 	if isRollback {
-		return model.Review{Files: review.Files, Series: snap.Local}, nil
+		return model.Review{Files: review.Files, Series: snap.Local}, c.store(verdict{updated: c.reopened()})
 	}
 	review.Lost += changes.Lost
 	if changes.Lost == 0 || review.Lost < model.MinLostFiles {
 		return review, nil
 	}
-	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.LossRequest {
-		return btrfs.LossRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved(), Ignored: ignored}
-	}}
 	baselines := keptBaselines(earlier, review, snap.Taken)
 	baselines[len(baselines)-1].sampled = changes.sampled
 	v, err := svc.judgeSource(ctx, c, baselines)
@@ -117,6 +117,11 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	}
 	if err := c.store(v); err != nil {
 		return model.Review{}, err
+	}
+	if v.isAttack {
+		if err := c.alarmParts(ctx, snap.Snapshot); err != nil {
+			return model.Review{}, err
+		}
 	}
 	if _, err := svc.Inventory.Ask(ctx, svc.Inventory.Me); err != nil { // the local places would raise an alarm of their own
 		svc.Log.Warn("inventory not updated", "err", err)

@@ -8,5 +8,5 @@ func Headline(subvolumes []health.Protection) string {
 	if len(shares) == len(health.Subvolumes(subvolumes)) {
 		return ""
 	}
-	return verdictOn(shares).Text
+	return verdictOn(shares, mayBeOwnWork(subvolumes)).Text
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
@@ -17,10 +18,19 @@ const maxNamed = 10
 
 // Verdict returns the headline for the assessed shares. It counts each part, as scripts expect.
 func Verdict(assessed []health.Protection) control.Verdict {
-	return verdictOn(health.Subvolumes(assessed))
+	return verdictOn(health.Subvolumes(assessed), mayBeOwnWork(assessed))
 }
 
-func verdictOn(shares []health.Protection) control.Verdict {
+// mayBeOwnWork reports whether mass changes are the only problem, and neither evidence nor a rollback speaks against the owner's work.
+func mayBeOwnWork(assessed []health.Protection) bool {
+	troubled := seq.Filter(assessed, func(p health.Protection) bool { return p.Severity != health.OK })
+	return len(troubled) > 0 && !slices.ContainsFunc(troubled, func(p health.Protection) bool {
+		isUnwanted := func(a model.Alarm) bool { return a.HasEvidence() || a.Reversed || a.Returned || a.NeedsOwnDecision() }
+		return p.Status != health.MassChange || slices.ContainsFunc(p.Alarms(), isUnwanted)
+	})
+}
+
+func verdictOn(shares []health.Protection, asks bool) control.Verdict {
 	var names []string
 	namesakes := map[string]int{}
 	worst, problem := health.OK, "without an up-to-date copy"
@@ -49,6 +59,10 @@ func verdictOn(shares []health.Protection) control.Verdict {
 		}
 		if len(names) > maxNamed {
 			names = append(names[:maxNamed], "…")
+		}
+		if asks {
+			text := "was that you? Many files in " + strings.Join(names, ", ") + " were deleted or rewritten"
+			return control.Verdict{Level: Level(worst), Text: text, Asks: true}
 		}
 		return control.Verdict{Level: Level(worst), Text: fmt.Sprintf("%d of %s %s: %s", count, total, problem, strings.Join(names, ", "))}
 	case slices.ContainsFunc(shares, isAway):

@@ -68,11 +68,11 @@ func describeTraces(scope control.Scope) string {
 	return ""
 }
 
-// withFolderHint puts the rollback of a folder before that of whole shares.
+// withFolderHint puts the rollback of a folder after that of whole shares, which leaves no damage behind.
 func withFolderHint(hints hint.List, folder control.FolderHint) hint.List {
-	i := slices.IndexFunc(hints, folder.Precedes.Has)
+	i := slices.IndexFunc(hints, folder.Follows.Has)
 	if i < 0 {
 		return hints
 	}
-	return slices.Insert(slices.Clone(hints), i, folder.Hint)
+	return slices.Insert(slices.Clone(hints), i+1, folder.Hint)
 }

@@ -82,11 +82,12 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 			counted+", and have since been rolled back. The "+pinned, a.Lost, a.Files, at.name, phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	case shown.Scrambled > 0:
 		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject),
-			hint.Given(at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot)),
+			hint.Given(at.rollBack, at.restore(a.Snapshot), at.acknowledge(a.Snapshot)),
 			ransomwarePrefix+counted+", and at least %d are now unreadable. The "+pinned,
 			a.Lost, a.Files, at.name, min(shown.Scrambled, a.Lost), phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	default:
-		hints := hint.Given(at.diff(a.Snapshot), at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine)
+		hints := at.withAnswer(at.acknowledge(a.Snapshot), a, at.diff(a.Snapshot), at.restore(a.Snapshot), at.rollBack)
+		hints = hint.Given(append(hints, at.routine)...)
 		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject), hints,
 			counted+". They can be restored: the "+pinned, a.Lost, a.Files, at.name, phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	}
@@ -138,11 +139,22 @@ func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) hint.List {
 	if latest.HasEvidence() {
 		return hint.List{restore, svc.acknowledgeLatest(at)}
 	}
-	hints := hint.List{at.diffOfLargest(a), restore, svc.acknowledgeLatest(at)}
+	hints := at.withAnswer(svc.acknowledgeLatest(at), a, at.diffOfLargest(a), restore)
 	if at.node.Parent() == nil { // the answer for a share covers its parts
 		hints = append(hints, at.routine)
 	}
 	return hint.Given(hints...)
+}
+
+// withAnswer adds the hint for "this was me" to the remedies for an alarm without evidence. It comes first, unless the rest of the
+// incident shows that the change was not wanted.
+func (at alarmPlace) withAnswer(answer hint.Hint, a model.Alarm, remedies ...hint.Hint) hint.List {
+	latest := at.changes.Latest()
+	isUnwanted := latest.Includes(at.share, a) && (latest.HasEvidence() || len(latest.Open()) < len(latest))
+	if isUnwanted || a.NeedsOwnDecision() {
+		return append(remedies, answer)
+	}
+	return append(hint.List{answer}, remedies...)
 }
 
 // diffOfLargest is like diff for the largest change of the latest incident. fallback is an alarm of at.
@@ -227,8 +239,8 @@ func (svc *Service) tracesOf(at alarmPlace, a model.Alarm) (*control.Traces, con
 		return traces, control.FolderHint{}
 	}
 	return traces, control.FolderHint{
-		Hint:     step.RollBack(at.host.Address()+"/"+best.Traces.Folder, best.Snapshot).Remark("only the folder"),
-		Precedes: hint.List{at.rollBack, svc.rollBackLatest(at)},
+		Hint:    step.RollBack(at.host.Address()+"/"+best.Traces.Folder, best.Snapshot).Remark("only the folder"),
+		Follows: hint.List{at.rollBack, svc.rollBackLatest(at)},
 	}
 }
 

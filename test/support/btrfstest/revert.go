@@ -15,6 +15,8 @@ import (
 	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/ignore"
 	"btrmesh/internal/machine/openfiles"
+	"btrmesh/internal/recyclebin"
+	"btrmesh/internal/scramble"
 )
 
 // revertPlan lists the files that a revert changes.
@@ -75,7 +77,9 @@ func (f *Fake) planRevert(r inplace.RevertRequest, saved btrfs.UUID) (revertPlan
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(plan.have)) {
-		if _, wanted := plan.want[name]; !wanted && !isIgnored(path.Join(r.From, name), r.Ignored, live.files, to.files) {
+		content := plan.have[name]
+		stays := r.KeepsReadable && !recyclebin.Contains(name) && scramble.IsReadable(name, []byte(content[:min(len(content), scramble.HeadSize)]))
+		if _, wanted := plan.want[name]; !wanted && !stays && !isIgnored(path.Join(r.From, name), r.Ignored, live.files, to.files) {
 			plan.Removed++
 			plan.names = append(plan.names, name)
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/inplace"
 	"btrmesh/internal/ignore"
 )
 
@@ -66,4 +67,26 @@ func TestCountLosses_OmitsFilesThatEveryPlaceIgnores(t *testing.T) {
 			t.Errorf("with %v: %+v, %v, want %d lost", c.places, losses, err, c.want)
 		}
 	}
+}
+
+func TestRevert_KeepsReadableNewFiles(t *testing.T) {
+	d := newDisk(t)
+	dir := d.subvolume(t, "", false)
+	shell(t, dir, `mkdir docs; seq 999 | tee docs/attacked docs/binned >docs/renamed`)
+	good := d.snapshot(t, dir)
+	noise := make([]byte, 5000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // it cannot fail
+	shell(t, dir, `mkdir -p .recycle new/sub locked; rm docs/attacked; mv docs/renamed docs/other; cp docs/binned .recycle; rm docs/binned
+		seq 500 | tee docs/letter >new/sub/letter`)
+	for _, name := range []string{"docs/attacked.locked", "new/a", "locked/b"} {
+		must(t, os.WriteFile(filepath.Join(dir, name), noise, 0o600))
+	}
+	share, err := d.Share(t.Context(), filepath.Base(dir))
+	must(t, err)
+	r := inplace.RevertRequest{Share: share, To: good, KeepsReadable: true, Saved: d.snapshot(t, dir)}
+	_, err = inplace.On(d.Pool).Revert(t.Context(), r)
+	must(t, err)
+	shell(t, dir, `find . -mindepth 1 | sort | xargs | tee /dev/stderr |
+		grep -qx './docs ./docs/attacked ./docs/binned ./docs/letter ./docs/renamed ./new ./new/sub ./new/sub/letter'
+		seq 500 | cmp - new/sub/letter; seq 999 | cmp - docs/attacked`)
 }
