@@ -42,6 +42,8 @@ type Pin struct {
 	Traces    Traces `json:"traces,omitzero"`
 	Routine   bool   `json:"routine,omitempty"`  // the owner had called such changes normal, so there was no alarm
 	Returned  bool   `json:"returned,omitempty"` // the folder of Traces has got all of its files back
+	// CheckedAt is when the source last looked at the share before it found the evidence. A place leaves it zero.
+	CheckedAt time.Time `json:"checked_at,omitzero"`
 
 	Extra      bool `json:"extra,omitempty"`       // of a PinUndo: the snapshot was taken only for it
 	UniqueWork bool `json:"unique_work,omitempty"` // of a saved state: the takeover that replaced it lacked some of its work
@@ -103,6 +105,8 @@ type Alarm struct {
 	Scrambled int64  `json:"scrambled,omitempty"` // as in Pin
 	Traces    Traces `json:"-"`                   // known only on the appliance that raised it
 
+	CheckedAt time.Time `json:"checked_at,omitzero"` // as in Pin
+
 	// The mass change lies between the pinned snapshot and the one that raised the alarm. An old pin may have neither.
 	PinnedAt Point `json:"pinned_at,omitzero"`
 	SeenAt   Point `json:"seen_at,omitzero"`
@@ -152,7 +156,7 @@ func Alarms(history []Snapshot) []Alarm {
 			alarms = append(alarms, Alarm{
 				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until, Earlier: earlier, EarlierLost: earlierLost,
 				PinnedAt: s.Point(), SeenAt: pin.SeenAt, Later: laterStart(pin, history[i+1:]), Scrambled: pin.Scrambled, Traces: pin.Traces,
-				Reversed: isReversedInPlace(s, later) || isReversedBySwap(s, later), Returned: pin.Returned,
+				Reversed: isReversedInPlace(s, later) || isReversedBySwap(s, later), Returned: pin.Returned, CheckedAt: pin.CheckedAt,
 			})
 		}
 		if s.Abandoned {

@@ -71,7 +71,8 @@ type AttackedStateNotPinned struct {
 }
 
 func (f AttackedStateNotPinned) explain(subject string) hint.Hint {
-	return about(subject, "take any later work from snapshot %s now, because it could not be pinned: %s", phrase.Snapshot(f.Snapshot), f.Problem)
+	return about(subject, "take any later work from snapshot %s now, because it could not be pinned: %s",
+		phrase.Snapshot(f.Snapshot), f.Problem)
 }
 
 // Omitted means that some nested subvolumes have no task.

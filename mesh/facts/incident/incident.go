@@ -128,20 +128,13 @@ func (all Changes) Latest() Changes {
 // accompanies reports whether c was seen in another subvolume by the same round of runs as an attack.
 func (c Change) accompanies(attack Change) bool {
 	const maxLead, maxLag = 30 * time.Second, 15 * time.Minute // a run may wait for those before it
-	// A change that is nearer to the last good snapshot belongs to the round of that.
-	lead := min(maxLead, max(attack.Raised().Sub(attack.lastGood())/2, 0))
+	var lead time.Duration
+	if i := slices.IndexFunc(attack.Alarms, func(a model.Alarm) bool { return !a.CheckedAt.IsZero() }); i >= 0 {
+		// A change that is nearer to the previous round belongs to that.
+		lead = min(maxLead, max(attack.Raised().Sub(attack.Alarms[i].CheckedAt)/2, 0))
+	}
 	lag := c.Raised().Sub(attack.Raised())
 	return c.Share != attack.Share && -lead <= lag && lag <= maxLag
-}
-
-// lastGood returns the time by which the pinned snapshot of the first alarm was taken, or zero if its name does not tell.
-func (c Change) lastGood() time.Time {
-	const nameLayout = "20060102T150405Z"
-	taken, err := time.Parse(nameLayout, c.Alarms[0].Snapshot)
-	if err != nil {
-		return time.Time{}
-	}
-	return taken.Add(time.Second)
 }
 
 // HasEvidence reports whether any of the changes has evidence of an attack.

@@ -42,6 +42,23 @@ func TestLatest(t *testing.T) {
 	}
 }
 
+func TestLatest_IncludesAChangeOfTheSameRound(t *testing.T) {
+	for _, c := range []struct {
+		checked, changed time.Duration // relative to the alarm of the attack
+		want             int
+	}{
+		{-time.Hour, -20 * time.Second, 2}, {-time.Hour, -time.Minute, 1}, {-20 * time.Second, -19 * time.Second, 1},
+		{-time.Hour, 10 * time.Minute, 2}, {-time.Hour, 20 * time.Minute, 1},
+	} {
+		attack, other := alarm(1, 2, 1, 20), alarm(1, 2, 1, 0)
+		attack.CheckedAt = attack.Raised().Add(c.checked)
+		other.Until = other.Until.Add(c.changed)
+		if got := group(map[Share][]model.Alarm{{"tank", "docs"}: {attack}, {"tank", "photos"}: {other}}).Latest(); len(got) != c.want {
+			t.Errorf("%+v: the incident is %+v", c, got)
+		}
+	}
+}
+
 func TestChangesIn_CountsEachEventOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		alarms []model.Alarm

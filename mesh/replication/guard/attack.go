@@ -9,9 +9,30 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/scramble"
 	"btrmesh/mesh/facts/catalog"
+	"btrmesh/state"
 )
 
 // An attack is over only when all its damage is gone. The source sees to that, because it has all parts of a share from the same time.
+
+// withLastCheck sets CheckedAt in the alarm among some pins.
+func (c comparison) withLastCheck(pins []newPin) ([]newPin, error) {
+	i := slices.IndexFunc(pins, newPin.isAlarm)
+	if i < 0 {
+		return pins, nil
+	}
+	tasks, err := state.Read(c.Inventory.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	pins[i].CheckedAt = c.earlier[len(c.earlier)-1].Taken
+	for _, t := range tasks {
+		checked := c.Inventory.Fresh.Task(t)
+		if t.ShareUUID == c.snap.Share && checked.After(pins[i].CheckedAt) && checked.Before(c.snap.Taken) {
+			pins[i].CheckedAt = checked
+		}
+	}
+	return pins, nil
+}
 
 // alarmParts raises an alarm for each part of an attacked snapshot that has too few unreadable files for an alarm of its own.
 func (c comparison) alarmParts(ctx context.Context, outer model.Snapshot) error {
@@ -44,7 +65,7 @@ func (c comparison) alarmPart(ctx context.Context, previous, snap catalog.Entry)
 	}
 	losses, err := c.pool.CountLosses(ctx, btrfs.LossRequest{
 		Before: previous.Local, After: snap.Local, SampleBytes: scramble.MaxBytes,
-		Ignored: filtersOf(c.Inventory.Current(), c.Inventory.Me, snap.Share),
+		Ignored: c.filtersOf(snap.Share),
 	})
 	if err != nil {
 		return err

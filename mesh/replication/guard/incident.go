@@ -87,13 +87,19 @@ func sourceSetting(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) 
 	return slices.MinFunc(reported, model.GuardSetting.Compare)
 }
 
-// filtersOf returns the filter of the newest copy of a subvolume in each of its places. That of a pool leaves out nothing.
-func filtersOf(inv *inventory.Inventory, source certs.ID, share btrfs.UUID) (filters []ignore.Filter) {
-	for _, t := range inv.TasksOf(source) {
-		if t.Share.Subvolume == share && t.Phase != task.Archived {
-			c, _ := inv.Copy(t.Route())
-			filters = append(filters, c.Ignored)
+// filtersOf returns the filter of the newest copy of a local subvolume in each of its places, or nil if one of them keeps all files.
+// Each run calls it, so it reads only this appliance's report. That has the vaults, and no other place ignores files.
+func (d Deps) filtersOf(share btrfs.UUID) (filters []ignore.Filter) {
+	own := d.Inventory.ReportOf(d.Inventory.Me)
+	for _, t := range own.Tasks {
+		if t.Share.Subvolume != share || t.Phase == task.Archived {
+			continue
 		}
+		i := slices.IndexFunc(own.Copies, func(c inventory.Copy) bool { return c.Route() == t.Route() })
+		if i < 0 || own.Copies[i].Ignored.IsZero() {
+			return nil
+		}
+		filters = append(filters, own.Copies[i].Ignored)
 	}
 	return filters
 }

@@ -89,10 +89,9 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 		all, err := pool.CountChanges(ctx, btrfs.CountRequest{After: snap.Local})
 		return model.Review{Files: all.Added, Series: snap.Local}, err
 	}
-	inv := svc.Inventory.Current()
-	ignored := filtersOf(inv, svc.Inventory.Me, snap.Share)
+	ignored := svc.filtersOf(snap.Share)
 	isRollback := isOfRollback(previous.Snapshot, snap.Snapshot)
-	wantsSample := !isRollback && snap.Provenance.Moved() == nil && !sourceSetting(inv, svc.Inventory.Me, snap.Share).Off
+	wantsSample := !isRollback && snap.Provenance.Moved() == nil
 	changes, err := countStep(ctx, pool, btrfs.LossRequest{Before: previous.Local, After: snap.Local, Ignored: ignored}, wantsSample)
 	if err != nil {
 		return model.Review{}, err
@@ -114,6 +113,11 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	v, err := svc.judgeSource(ctx, c, baselines)
 	if err != nil || !v.isMassChange() {
 		return review, err
+	}
+	if v.isAttack {
+		if v.pins, err = c.withLastCheck(v.pins); err != nil {
+			return model.Review{}, err
+		}
 	}
 	if err := c.store(v); err != nil {
 		return model.Review{}, err

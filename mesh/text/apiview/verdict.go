@@ -24,9 +24,11 @@ func Verdict(assessed []health.Protection) control.Verdict {
 // mayBeOwnWork reports whether mass changes are the only problem, and neither evidence nor a rollback speaks against the owner's work.
 func mayBeOwnWork(assessed []health.Protection) bool {
 	troubled := seq.Filter(assessed, func(p health.Protection) bool { return p.Severity != health.OK })
-	return len(troubled) > 0 && !slices.ContainsFunc(troubled, func(p health.Protection) bool {
+	isChanged := func(p health.Protection) bool { return p.Status == health.MassChange }
+	return slices.ContainsFunc(troubled, isChanged) && !slices.ContainsFunc(troubled, func(p health.Protection) bool {
 		isUnwanted := func(a model.Alarm) bool { return a.HasEvidence() || a.Reversed || a.Returned || a.NeedsOwnDecision() }
-		return p.Status != health.MassChange || slices.ContainsFunc(p.Alarms(), isUnwanted)
+		followsPart := p.Status == health.Incomplete && len(p.UnsafeNested) > 0
+		return (!isChanged(p) && !followsPart) || slices.ContainsFunc(p.Alarms(), isUnwanted)
 	})
 }
 

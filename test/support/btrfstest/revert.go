@@ -77,8 +77,8 @@ func (f *Fake) planRevert(r inplace.RevertRequest, saved btrfs.UUID) (revertPlan
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(plan.have)) {
-		content := plan.have[name]
-		stays := r.KeepsReadable && !recyclebin.Contains(name) && scramble.IsReadable(name, []byte(content[:min(len(content), scramble.HeadSize)]))
+		head := []byte(plan.have[name][:min(len(plan.have[name]), scramble.HeadSize)])
+		stays := r.KeepsReadable && !recyclebin.Contains(name) && scramble.IsReadable(name, head)
 		if _, wanted := plan.want[name]; !wanted && !stays && !isIgnored(path.Join(r.From, name), r.Ignored, live.files, to.files) {
 			plan.Removed++
 			plan.names = append(plan.names, name)

@@ -21,7 +21,8 @@ func TestCountLosses_CountsOnlyLostContent(t *testing.T) {
 	must(t, os.WriteFile(noiseFile, noise, 0o600))
 	d := newDisk(t)
 	base := d.subvolume(t, "", false)
-	shell(t, base, `mkdir -p docs/sub dup .recycle/old; for i in 1 2 3; do seq $i 999 | tee docs/$i docs/sub/$i dup/$i >.recycle/old/$i; done`)
+	shell(t, base, `mkdir -p docs/sub dup .recycle/old
+		for i in 1 2 3; do seq $i 999 | tee docs/$i docs/sub/$i dup/$i >.recycle/old/$i; done`)
 	for _, c := range []struct {
 		name, script    string
 		lost, scrambled int64
