@@ -86,7 +86,8 @@ func (f *refilling) isRightVersion(e found) bool {
 		isFurtherIn := !nesting.Contains(boundary, e.walk.at)
 		return isFurtherIn && (nesting.Contains(boundary, e.name) || nesting.Contains(e.name, boundary))
 	})
-	if crossesSubvolumes || e.snapshot.age > e.walk.unseen {
+	mayBeScrambled := f.req.At == "" && e.history.followsAttack(e.snapshot)
+	if crossesSubvolumes || mayBeScrambled || e.snapshot.age > e.walk.unseen {
 		return false
 	}
 	content := e.history.selectSeen(e.sighting, e.walk.at)

@@ -117,7 +117,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	if err := h.share.alarmsErr; err != nil {
 		r.warn(phrase.Sprintf("the mass-change alarms are unknown: %s", err))
 	}
-	if before := h.share.BeforeMassChange; before != "" && (req.At == "" || h.follows(t.root.snapshot, before)) {
+	if before := h.share.BeforeMassChange; before != "" && h.mayFollow(req.At, t.root.snapshot, before) {
 		r.warn("many files of this share were deleted or rewritten; for the version from before that, " + useSnapshot("use", before))
 	}
 	if err := r.report(filetree.Totals{}); err != nil {

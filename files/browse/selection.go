@@ -63,6 +63,9 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if at == "" {
 		all, warnings = h.withoutRejected(all)
 		h.needChoice(at, all[0].snapshot)
+		readable, passed := h.withoutAttacked(all)
+		all = readable
+		warnings = append(warnings, passed...)
 		all = all[h.newestUnsaved(all):]
 		all = all[h.lastGood(all):]
 		chosen = all[0]
@@ -82,7 +85,8 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if !t.root.filter().IsZero() { // a place that was not searched may have it whole
 		h.needAll()
 	}
-	wantsNewest := isLatest(at) && !h.isSaved(h.snapshots[0])
+	precedesAttack := at == "" && h.followsAttack(h.snapshots[0])
+	wantsNewest := isLatest(at) && !h.isSaved(h.snapshots[0]) && !precedesAttack
 	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: wantsNewest, AcceptDamage: accept.damage})
 	if isLatest(at) {
 		needNewestParts(t.parts)
