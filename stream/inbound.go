@@ -15,8 +15,8 @@ import (
 
 // Inbound is the target's side of a session. Handler.Receive calls its methods in this order:
 //
-//	Have → Begin → Go → Read… → Commit
-//	Have → Begin → Commit                 if the share is unchanged
+//	Pins → Have → Begin → Go → Read… → Commit
+//	Pins → Have → Begin → Commit                 if the share is unchanged
 //
 // Refuse may replace any step. Progress, Refuse and Stats may be called concurrently; the other
 // methods must be called from one goroutine. Any error ends the session. The errors are those of
@@ -28,6 +28,7 @@ type Inbound struct {
 	chunks     *transfer.Target
 	open       atomic.Bool  // Go was called, so data connections are accepted
 	lanes      atomic.Int64 // number of open data connections
+	pins       chan wire.Pins
 	begun      chan wire.Begin
 	announced  wire.Begin    // the result of Begin
 	ready      bool          // Begin has returned
@@ -51,7 +52,7 @@ func (e *Endpoint) serveSession(ctx context.Context, l *link, w *frameStream) er
 	_ = w.stream.SetReadDeadline(time.Time{}) // cannot fail
 	in := &Inbound{
 		session: newSession(ctx, l.peer, w), name: l.greeted.Load().Name, offer: o, chunks: transfer.NewTarget(&e.blocks),
-		begun: make(chan wire.Begin, 1), listenDone: make(chan struct{}),
+		pins: make(chan wire.Pins, 1), begun: make(chan wire.Begin, 1), listenDone: make(chan struct{}),
 	}
 	defer in.chunks.Close()
 	key := sessionKey{l.peer, o.Token}
@@ -112,6 +113,8 @@ func (in *Inbound) handleFrame(f wire.Frame) error {
 		default:
 			return fmt.Errorf("second begin: %w", wire.ErrBadStream)
 		}
+	case wire.TypePins:
+		return in.receivePins(f)
 	case wire.TypeEnd:
 		e, err := wire.Parse[wire.End](f)
 		if err != nil {

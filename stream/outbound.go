@@ -38,6 +38,7 @@ type Outbound struct {
 	link      *link
 	release   func() // releases link
 	offer     wire.Offer
+	pins      wire.Pins // those that have not been sent
 	limits    []*rate.Limiter
 	open      func(context.Context, transfer.Kind) (transfer.Conn, error) // dial, unless a test replaces it
 	announced wire.Begin                                                  // the argument of Begin
@@ -58,11 +59,13 @@ type Outbound struct {
 func (e *Endpoint) Offer(ctx context.Context, peer certs.ID, o wire.Offer) (*Outbound, wire.Have, error) {
 	var out *Outbound
 	var have wire.Have
+	var morePins wire.Pins
+	o.Pins, morePins = splitPins(o.Pins)
 	err := o.Check()
 	if err == nil {
 		err = e.onSettled(ctx, peer, func(l *link) error {
 			var err error
-			out, have, err = e.offer(ctx, l, o)
+			out, have, err = e.offer(ctx, l, o, morePins)
 			return err
 		})
 	}
@@ -72,13 +75,13 @@ func (e *Endpoint) Offer(ctx context.Context, peer certs.ID, o wire.Offer) (*Out
 	return out, have, nil
 }
 
-func (e *Endpoint) offer(ctx context.Context, l *link, o wire.Offer) (*Outbound, wire.Have, error) {
+func (e *Endpoint) offer(ctx context.Context, l *link, o wire.Offer, morePins wire.Pins) (*Outbound, wire.Have, error) {
 	w, err := openFrameStream(ctx, l, wire.KindSession)
 	if err != nil {
 		return nil, wire.Have{}, err
 	}
 	out := &Outbound{
-		session: newSession(ctx, l.peer, w), endpoint: e, link: l, release: l.hold(), offer: o,
+		session: newSession(ctx, l.peer, w), endpoint: e, link: l, release: l.hold(), offer: o, pins: morePins,
 		replies: make(chan wire.Frame), granted: make(chan struct{}),
 	}
 	out.open = out.dial
@@ -108,6 +111,8 @@ func (o *Outbound) listen() {
 		switch f.Kind {
 		case wire.TypeProgress:
 			o.progress(f)
+		case wire.TypeMorePins:
+			o.sendPins()
 		case wire.TypeHave, wire.TypeCommitted:
 			select {
 			case o.replies <- f:

@@ -30,6 +30,8 @@ const (
 	TypeCommitted  frameType = 7
 	TypeRefused    frameType = 8
 	TypeAbort      frameType = 9
+	TypePins       frameType = 10
+	TypeMorePins   frameType = 11
 	typeQuery      frameType = 16
 	typeAnswer     frameType = 17
 	typeDigestOf   frameType = 18

@@ -14,7 +14,7 @@ const MaxHeld = 448
 // MaxOpen limits the open runs one offer asks about.
 const MaxOpen = 64
 
-// MaxPins limits Pins.List, so that an offer fits into a frame.
+// MaxPins limits one page of Pins, so that an offer fits into a frame.
 const MaxPins = 192
 
 // MaxRelatives limits the snapshots of other shares that one offer may name.
@@ -72,12 +72,16 @@ type Offer struct {
 	Token Bytes16 `cbor:"16,keyasint"` // random session ID for data connections, set by Endpoint.Offer
 }
 
-// Pins states the present pins of a share.
+// Pins states the present pins of a share (source → target). An offer has the first page, and MorePins asks for the next.
 type Pins struct {
 	Pool     btrfs.UUID `cbor:"1,keyasint"`           // of the source
-	List     []Pin      `cbor:"2,keyasint,omitempty"` // newest snapshot first, <= MaxPins
-	Complete bool       `cbor:"3,keyasint,omitempty"` // a snapshot that List omits has no pin
+	List     []Pin      `cbor:"2,keyasint,omitempty"` // newest snapshot first, <= MaxPins in a frame
+	Complete bool       `cbor:"3,keyasint,omitempty"` // a snapshot that no page lists has no pin
+	More     bool       `cbor:"4,keyasint,omitempty"` // another page follows
 }
+
+// MorePins asks for the next page of Pins (target → source), before Have.
+type MorePins struct{}
 
 // Pin asks the target to keep a snapshot.
 type Pin struct {
@@ -180,7 +184,8 @@ type Begin struct {
 
 	CloneSource btrfs.UUID `cbor:"13,keyasint,omitzero"` // as in receive.Spec
 
-	// Pinned repeats the entry of the snapshot in Offer.Pins, which release 1.3.0 neither reads nor sends.
+	// Pinned repeats the entry of the snapshot in Offer.Pins. A target keeps only the entries of the snapshots that it
+	// already has, and release 1.3.0 knows none.
 	Pinned     bool   `cbor:"14,keyasint,omitempty"`
 	PinNote    string `cbor:"15,keyasint,omitempty"`
 	PinSeconds uint32 `cbor:"16,keyasint,omitempty"` // until the pin expires; 0: never
@@ -231,6 +236,8 @@ type Abort struct {
 }
 
 func (Offer) frameType() frameType     { return typeOffer }
+func (Pins) frameType() frameType      { return TypePins }
+func (MorePins) frameType() frameType  { return TypeMorePins }
 func (Have) frameType() frameType      { return TypeHave }
 func (Begin) frameType() frameType     { return TypeBegin }
 func (Progress) frameType() frameType  { return TypeProgress }
@@ -244,10 +251,14 @@ func (o Offer) Check() error {
 	return errors.Join(checkNames(o.Task, o.Keep, o.FullKeep, o.Share, o.Called, o.SetPath, o.Pool),
 		named("task", o.Task), named("share", o.Share),
 		Within("open runs", len(o.Open), MaxOpen), Within("known snapshots", len(o.Known), MaxKnown),
-		Within("related snapshots", len(o.Relatives), MaxRelatives), o.Pins.check())
+		Within("related snapshots", len(o.Relatives), MaxRelatives), o.Pins.Check())
 }
 
-func (p Pins) check() error {
+// Check accepts every request.
+func (MorePins) Check() error { return nil }
+
+// Check validates the decoded fields.
+func (p Pins) Check() error {
 	for _, pin := range p.List {
 		if err := Within("note", len(pin.Note), maxName); err != nil {
 			return err

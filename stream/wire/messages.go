@@ -18,6 +18,8 @@ import (
 // A run uses a KindSession stream. The source leads, regardless of which side dialled:
 //
 //	source  offer
+//	target  more pins            while the last page of pins says that there are more
+//	source  pins
 //	target  have                 or refused
 //	source  begin                if it says unchanged, committed follows
 //	target  progress{applied 0}  go, or refused

@@ -32,6 +32,8 @@ func samples() map[string]Message {
 			Task: "photos-nas-b", Run: 42, Every: 300, Keep: "last 7", Share: "photos", ShareUUID: uuid,
 			Pool: "tank", Token: Bytes16{1, 15: 2}, Full: true, Open: []uint64{40, 41}, Known: []btrfs.UUID{{9}},
 		},
+		"morepins": MorePins{},
+		"pins":     Pins{Pool: uuid, List: []Pin{{Snapshot: btrfs.UUID{7}, Note: "tax", Seconds: 60}}, Complete: true, More: true},
 		"have": Have{
 			Snapshots: []Held{{UUID: uuid, CTransID: 98, Taken: day(), Run: 41, Received: day(), Bytes: 1 << 40}},
 			FreeBytes: 1 << 41, ReserveBytes: 1 << 31, StreamVersion: 2, ReplicaPath: "/mnt2/tank/.btrmesh/replicas/nas-a/photos",
@@ -74,6 +76,10 @@ func parseAny(f Frame) (Message, error) {
 		return Parse[Hello](f)
 	case typeOffer:
 		return Parse[Offer](f)
+	case TypePins:
+		return Parse[Pins](f)
+	case TypeMorePins:
+		return Parse[MorePins](f)
 	case TypeHave:
 		return Parse[Have](f)
 	case TypeBegin:

@@ -61,7 +61,8 @@ func (p *Pool) SourcePins(ctx context.Context, t state.Task, guarded bool) (Trav
 			isPinned = true
 		}
 		isOfShare := e.Share == t.ShareUUID || e.Lineage == shares.Lineage(t) || e.Source.HeldBy(t.Name)
-		if isPinned && isOfShare && found.add(e.Origin, pin, r.clock.Now) {
+		if isPinned && isOfShare {
+			found.add(e.Origin, pin, r.clock.Now)
 			found.Entries = append(found.Entries, e)
 		}
 	}
@@ -102,12 +103,8 @@ func (p *Pool) RelayedPins(entries []Entry) TravellingPins {
 	return found
 }
 
-// add states a pin, and reports whether there was room for it.
-func (t *TravellingPins) add(origin btrfs.UUID, pin model.Pin, now time.Time) bool {
-	if len(t.Stated.List) == wire.MaxPins {
-		t.Stated.Complete = false
-		return false
-	}
+// add states a pin.
+func (t *TravellingPins) add(origin btrfs.UUID, pin model.Pin, now time.Time) {
 	stated := wire.Pin{Snapshot: origin, Note: pin.Note}
 	if !pin.Until.IsZero() {
 		left := pin.Until.Sub(now)
@@ -117,7 +114,6 @@ func (t *TravellingPins) add(origin btrfs.UUID, pin model.Pin, now time.Time) bo
 		stated.Seconds = uint32((left + time.Second - 1) / time.Second)
 	}
 	t.Stated.List = append(t.Stated.List, stated)
-	return true
 }
 
 // FollowPins makes the pins on the snapshots of a replica, oldest first, follow those that its source has stated.

@@ -58,7 +58,7 @@ func (s *sending) isNewerThanReplica(e catalog.Entry) bool {
 	return e.Origin != newest.UUID && e.Taken.After(newest.Taken) // it was not taken in this pool, or is gone
 }
 
-// addPin repeats the pin of the snapshot in begin, where a target with release 1.3.0 looks for it.
+// addPin repeats the pin of the snapshot in begin, where the target looks for that of a new snapshot.
 func (s *sending) addPin(begin *wire.Begin) {
 	stated := s.pins.Stated.List
 	if i := slices.IndexFunc(stated, func(pin wire.Pin) bool { return pin.Snapshot == begin.Snapshot }); i >= 0 {

@@ -140,7 +140,11 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	if no := a.judge(r.replica); no != nil {
 		return no
 	}
-	r.followPins(r.replica.Snapshots...)
+	pins, err := r.readPins(ctx)
+	if err != nil {
+		return err
+	}
+	r.followPins(pins, r.replica.Snapshots...)
 	defer r.releaseRelatives(nil)
 	have, err := r.have(ctx)
 	if err != nil {
@@ -247,7 +251,7 @@ func (r *receiving) receive(ctx context.Context) error {
 		return err
 	}
 	r.label(got)
-	r.followPins(got)
+	r.followPins(r.announcedPin(), got)
 	if err := r.settlePromotion(ctx); err != nil {
 		return err
 	}
