@@ -37,6 +37,7 @@ type Change struct {
 	Loss       loss.Account // of a deletion
 
 	DeletedUntil time.Time // the last day whose deleted files a deletion takes, or zero
+	GoneBy       time.Time // the files that a deletion takes had left the share by then, on the clock of its source
 }
 
 // PinTerms are the options of a new pin.

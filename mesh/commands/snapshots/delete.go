@@ -31,12 +31,12 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 		return Change{}, problem.BadFlags("give either a snapshot or --before.")
 	}
 	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
-		selected, bins, err := svc.selectForDeletion(ctx, pool, s, list, which)
+		selected, err := svc.selectForDeletion(ctx, pool, s, list, which)
 		if err != nil {
 			return Change{}, err
 		}
 		plan, err := svc.planRemoval(ctx, pool, s, func(e catalog.Entry) bool {
-			return slices.ContainsFunc(selected, func(item catalog.Item) bool { return item.Local == e.Local && item.Name == e.Name })
+			return slices.ContainsFunc(selected.items, func(item catalog.Item) bool { return item.Local == e.Local && item.Name == e.Name })
 		})
 		if err != nil {
 			return Change{}, err
@@ -45,7 +45,7 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 			return Change{}, catalog.Explain(s.Name, refusal)
 		}
 		plan.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
-		change := Change{DeletedUntil: lastDayOf(bins)}
+		change := Change{DeletedUntil: lastDayOf(selected.bins), GoneBy: selected.next}
 		for _, item := range plan.Items {
 			if item.Delete {
 				change.Snapshots = append(change.Snapshots, item.Name)
@@ -71,7 +71,7 @@ func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry 
 		if err := svc.execute(ctx, pool, removals); err != nil {
 			return change, err
 		}
-		return change, svc.deleteBins(ctx, pool, bins)
+		return change, svc.deleteBins(ctx, pool, selected.bins)
 	})
 }
 
@@ -87,26 +87,38 @@ func (svc *Service) execute(ctx context.Context, pool *pools.Pool, removals []re
 	return nil
 }
 
-// selectForDeletion returns the items of list that which selects, and the bins.
+// deletionScope is the result of a Selection.
+type deletionScope struct {
+	items []catalog.Item
+	bins  []binRemoval
+	next  time.Time // of the snapshot that follows them, or now
+}
+
+// selectForDeletion applies which to the items of list, and to the bins.
 func (svc *Service) selectForDeletion(
 	ctx context.Context, pool *pools.Pool, s Subject, list []catalog.Item, which Selection,
-) ([]catalog.Item, []binRemoval, error) {
+) (deletionScope, error) {
 	if which.Snapshot != "" {
 		item, err := svc.find(ctx, s, list, which.Snapshot, withOperands(hint.SnapshotDelete))
 		if err != nil {
-			return nil, nil, err
+			return deletionScope{}, err
 		}
-		return []catalog.Item{item}, nil, nil
+		next := svc.Now()
+		if i := slices.IndexFunc(list, func(other catalog.Item) bool { return other.Name == item.Name }); i+1 < len(list) {
+			next = list[i+1].Taken
+		}
+		return deletionScope{items: []catalog.Item{item}, next: next}, nil
 	}
 	nameAndTime := func(item catalog.Item) (string, time.Time) { return item.Name, item.Taken }
 	first, err := Choose(which.Before, list, nameAndTime, svc.Now().In(svc.Zone()))
 	if err != nil {
-		return nil, nil, err
+		return deletionScope{}, err
 	}
 	// After a jump of the clock, a snapshot must be older both by its position and by its time.
 	earlier := list[:slices.IndexFunc(list, func(item catalog.Item) bool { return item.Name == first.Name })]
 	bins, err := svc.binsBefore(ctx, pool, s, first.Entry)
-	return seq.Filter(earlier, func(item catalog.Item) bool { return !item.Taken.After(first.Taken) }), bins, err
+	items := seq.Filter(earlier, func(item catalog.Item) bool { return !item.Taken.After(first.Taken) })
+	return deletionScope{items: items, bins: bins, next: first.Taken}, err
 }
 
 func (svc *Service) planRemoval(ctx context.Context, pool *pools.Pool, s Subject, isSelected func(catalog.Entry) bool) (catalog.Plan, error) {
