@@ -288,7 +288,12 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 // errOfCheck returns the error for a vault that lacks data or our key after its repair, or nil.
 func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *problem.Error {
 	const maxListed = 10
+	lostDeleted := strings.Join(c.LostDeletedOf, ", ")
 	if len(c.Damaged)+c.LostSnapshots == 0 {
+		if lostDeleted != "" {
+			return problem.Errorf(problem.CodeReplicaDamaged, "vault %s has lost deleted files of %s.", v.Name(), lostDeleted).
+				Fact("its snapshots are intact; the status names the files until you check the vault again").Hint(hint.Status)
+		}
 		if v.State().KeyRevoked {
 			return fail.VaultKeyRevoked(v.Name())
 		}
@@ -300,6 +305,9 @@ func (a *API) errOfCheck(v *vaultpool.Vault, c vaultjobs.Checked) *problem.Error
 		e = e.Fact("this check found %s", quantity.Count(int64(c.HarmedFiles+c.PutBack+c.LostSnapshots), "missing or altered file"))
 	} else {
 		e = e.Fact("this check found nothing new")
+	}
+	if lostDeleted != "" {
+		e = e.Fact("lost: deleted files of %s", lostDeleted)
 	}
 	for _, s := range c.Damaged[:min(len(c.Damaged), maxListed)] {
 		e = e.Fact("damaged: snapshot %s of %s@%s", phrase.Snapshot(s.Name), s.Share, phrase.Place(a.Name(), v.PoolName()))

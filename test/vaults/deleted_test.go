@@ -1,9 +1,11 @@
 package vaults
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,7 +39,24 @@ func TestVault_DamagedDeletedFileCostsNoOther(t *testing.T) {
 			return err == nil && info.Size() > 100<<10
 		})]))
 
-		checkVault(a, "usb", true)
+		const loss = "deleted files of photos"
+		if end := checkVault(a, "usb", true); end.Error == nil || !strings.Contains(end.Error.Text(), loss) {
+			a.T.Errorf("the check does not name the loss: %+v", end)
+		}
+		a.Halt()
+		a.Start()
+		for access, namesFiles := range map[control.Access]bool{control.Change: true, control.Read: false} {
+			status, err := a.API.Status(control.WithAccess(a.Ctx(), access), control.StatusRequest{})
+			a.Check(err)
+			for _, shown := range []any{status.Warnings, status.Causes} {
+				encoded, err := json.Marshal(shown)
+				a.Check(err)
+				text := string(encoded)
+				if !strings.Contains(text, loss) || strings.Contains(text, "photos/lost") != namesFiles || strings.Contains(text, "photos/intact") {
+					a.T.Errorf("with file names: %v, the status has %s", namesFiles, text)
+				}
+			}
+		}
 		if end := checkVault(a, "usb", true); end.Error != nil {
 			a.T.Errorf("the check after the repair fails: %s", end.Error.Text())
 		}

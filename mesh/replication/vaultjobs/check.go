@@ -24,6 +24,7 @@ type Checked struct {
 	HarmedFiles   int // of the repository; they have been salvaged or dropped
 	PutBack       int // snapshots that had disappeared
 	LostSnapshots int
+	LostDeletedOf []string          // the shares that have lost deleted files, sorted
 	Damaged       []DamagedSnapshot // including those from earlier checks
 }
 
@@ -31,7 +32,9 @@ type Checked struct {
 type DamagedSnapshot struct{ Share, Name string }
 
 // FoundHarm reports whether the check found anything new.
-func (c Checked) FoundHarm() bool { return c.HarmedFiles+c.PutBack+c.LostSnapshots > 0 }
+func (c Checked) FoundHarm() bool {
+	return c.HarmedFiles+c.PutBack+c.LostSnapshots+len(c.LostDeletedOf) > 0
+}
 
 // CheckRequest selects the work of a check.
 type CheckRequest struct {
@@ -81,11 +84,11 @@ func (svc *Service) check(ctx context.Context, v *vaultpool.Vault, req CheckRequ
 	if isNews { // a lost index file shows only in that way
 		result.HarmedFiles = max(result.HarmedFiles, 1)
 	}
-	affected, err := v.Repair(ctx, found)
+	repaired, err := v.Repair(ctx, found)
 	if err != nil {
 		return result, fmt.Errorf("repair vault %s: %w", v.Name(), err)
 	}
-	if _, err := svc.suspect(v, affected); err != nil { // a run may have built on the damage since the check
+	if _, err := svc.suspect(v, repaired.Affected); err != nil { // a run may have built on the damage since the check
 		return result, err
 	}
 	restored, err := v.RestoreMissing(ctx, func(got receive.Received, damage model.Damage) error {
@@ -93,6 +96,7 @@ func (svc *Service) check(ctx context.Context, v *vaultpool.Vault, req CheckRequ
 	})
 	result.PutBack = restored.PutBack
 	result.LostSnapshots = restored.Lost
+	result.LostDeletedOf = slices.Compact(slices.Sorted(slices.Values(slices.Concat(repaired.LostDeletedOf, restored.LostDeletedOf))))
 	if err != nil {
 		return result, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/files/browse"
 	"btrmesh/vault/repo"
 	"btrmesh/vault/tree"
@@ -73,7 +74,7 @@ func (d disk) SaveDeleted(ctx context.Context, _ receive.Replica, batch receive.
 	}
 	if IsDamage(err) {
 		v.set.Log.Warn("deleted files not kept", "vault", v.name, "share", batch.Last.Share, "err", err)
-		return v.requestCheck()
+		return errors.Join(v.noteLostFiles(batch.Last.Share, model.Damage{More: true}), v.requestCheck())
 	}
 	if err != nil || !replaces {
 		return err
@@ -170,33 +171,46 @@ func (v *Vault) commitBin(ctx context.Context, w *repo.Writer, of receive.Subjec
 }
 
 // salvageBins replaces the bins among some damaged snapshots with their intact files. No run can upload the others again, and
-// their damage would stop every prune.
-func (v *Vault) salvageBins(ctx context.Context, damaged []btrfs.UUID) error {
+// their damage would stop every prune. It returns the share of each bin that has lost files.
+func (v *Vault) salvageBins(ctx context.Context, damaged []btrfs.UUID) (shares []string, _ error) {
 	for _, local := range damaged {
 		s, _ := v.snapshot(local)
 		if !s.Facts.isBin() {
 			continue
 		}
-		err := v.write(ctx, func(ctx context.Context, w *repo.Writer) error {
-			bin, err := v.openTree(ctx, w.Reader, local)
-			if err != nil {
-				return err
-			}
-			root, err := bin.SaveIntact(ctx, w)
-			if root == nil {
-				return err
-			}
-			return v.commitBin(ctx, w, s.Facts.Subject, s.Facts.BinDay, *root)
-		})
-		if err != nil && !IsDamage(err) {
-			return err
+		damage, err := v.Damage(ctx, local)
+		if err != nil {
+			return shares, err
 		}
-		v.set.Log.Warn("deleted files lost to damage", "vault", v.name, "share", s.Facts.Share, "day", s.Facts.BinDay.Format(time.DateOnly))
-		if err := v.delete(ctx, local); err != nil {
-			return err
+		if damage.Confirmed {
+			if err := v.noteLostFiles(s.Facts.Share, damage); err != nil {
+				return shares, err
+			}
+			shares = append(shares, s.Facts.Share)
+		}
+		if err := v.salvageBin(ctx, s); err != nil {
+			return shares, err
 		}
 	}
-	return nil
+	return shares, nil
+}
+
+func (v *Vault) salvageBin(ctx context.Context, s snapshot) error {
+	err := v.write(ctx, func(ctx context.Context, w *repo.Writer) error {
+		bin, err := v.openTree(ctx, w.Reader, s.Facts.Local)
+		if err != nil {
+			return err
+		}
+		root, err := bin.SaveIntact(ctx, w)
+		if root == nil {
+			return err
+		}
+		return v.commitBin(ctx, w, s.Facts.Subject, s.Facts.BinDay, *root)
+	})
+	if err != nil && !IsDamage(err) {
+		return err
+	}
+	return v.delete(ctx, s.Facts.Local)
 }
 
 // WithBins adds the deleted files of a replica to the store of its snapshots.

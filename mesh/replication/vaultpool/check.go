@@ -70,27 +70,35 @@ func (v *Vault) localsOf(files []format.ID) []btrfs.UUID {
 	return locals
 }
 
-// Repair salvages what it can of the files that a check found damaged, and returns the local UUIDs of the snapshots
-// that still lack data. The next run uploads that again if the share has it.
-func (v *Vault) Repair(ctx context.Context, found Findings) (affected []btrfs.UUID, err error) {
+// Repaired is the loss that a repair could not undo.
+type Repaired struct {
+	Affected      []btrfs.UUID // the local UUIDs of the snapshots that still lack data
+	LostDeletedOf []string     // the shares that have lost deleted files
+}
+
+// Repair salvages what it can of the files that a check found damaged. The next run uploads the rest again if the share has it.
+func (v *Vault) Repair(ctx context.Context, found Findings) (result Repaired, err error) {
 	if found.IsClean() {
-		return nil, nil
+		return Repaired{}, nil
 	}
 	err = v.use(ctx, func(r *repo.Repository) error {
 		remaining, err := r.Repair(ctx, found.Findings)
-		affected = v.localsOf(remaining.Damaged)
+		result.Affected = v.localsOf(remaining.Damaged)
 		return err
 	})
 	if err != nil {
-		return affected, err
+		return result, err
 	}
-	return affected, v.salvageBins(ctx, affected)
+	result.LostDeletedOf, err = v.salvageBins(ctx, result.Affected)
+	return result, err
 }
 
 // Restored counts the snapshots whose files had disappeared.
 type Restored struct {
 	PutBack int
 	Lost    int // their root directory is gone too
+
+	LostDeletedOf []string // as in Repaired
 }
 
 // RestoreMissing writes the files of the snapshots that have disappeared again, if the vault still has any of their
@@ -105,9 +113,12 @@ func (v *Vault) RestoreMissing(ctx context.Context, mark func(receive.Received, 
 			if !isMissing(s) {
 				continue
 			}
-			isBack, err := v.putBack(ctx, w, s, mark)
+			isBack, isIntact, err := v.putBack(ctx, w, s, mark)
 			if err != nil {
 				return fmt.Errorf("put back snapshot %s of %s: %w", s.received().Dir, s.Facts.Share, err)
+			}
+			if s.Facts.isBin() && !isIntact {
+				result.LostDeletedOf = append(result.LostDeletedOf, s.Facts.Share)
 			}
 			if isBack {
 				result.PutBack++
@@ -122,24 +133,29 @@ func (v *Vault) RestoreMissing(ctx context.Context, mark func(receive.Received, 
 
 func (v *Vault) putBack(
 	ctx context.Context, w *repo.Writer, s snapshot, mark func(receive.Received, model.Damage) error,
-) (isBack bool, err error) {
+) (isBack, isIntact bool, err error) {
 	damage, isReadable, err := damageOf(ctx, w.Reader, s)
 	if err != nil {
-		return false, err
+		return false, false, err
+	}
+	if damage.Confirmed && s.Facts.isBin() {
+		if err := v.noteLostFiles(s.Facts.Share, damage); err != nil {
+			return false, false, err
+		}
 	}
 	if !isReadable {
-		return false, v.dropSnapshot(s)
+		return false, false, v.dropSnapshot(s)
 	}
 	if damage.Confirmed {
 		if err := mark(s.received(), damage); err != nil {
-			return false, err
+			return false, false, err
 		}
 	}
 	file, err := v.commit(ctx, w, s, nil)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
-	return true, v.markPresent(s.Facts, file)
+	return true, !damage.Confirmed, v.markPresent(s.Facts, file)
 }
 
 // Damage returns the present damage of a snapshot, as far as the index and verification know it.

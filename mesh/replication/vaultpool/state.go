@@ -100,6 +100,8 @@ type Harm struct {
 	At            time.Time `json:"at"`                       // of the last finding
 	Files         int       `json:"files,omitempty"`          // missing or altered
 	LostSnapshots int       `json:"lost_snapshots,omitempty"` // they disappeared, and could not be put back
+
+	Deleted []LostFiles `json:"deleted,omitempty"`
 }
 
 // ReadsData reports whether scheduled checks read all data, in parts. Only a bucket's provider bills that.

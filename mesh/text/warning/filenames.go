@@ -13,12 +13,12 @@ import (
 // maxTracedShares limits the shares whose files one cause names.
 const maxTracedShares = 3
 
-// WithFileNames adds unreadable files, and the folders and files of mass changes, to a status.
+// WithFileNames adds unreadable and lost files, and the folders and files of mass changes, to a status.
 // Only a client that may see the files of the shares may get the result.
 func WithFileNames(st control.Status) control.Status {
 	st.Warnings = slices.Clone(st.Warnings)
 	for i, w := range st.Warnings {
-		st.Warnings[i].Text += phrase.Of(describeTraces(w.Scope))
+		st.Warnings[i].Text += phrase.Of(describeTraces(w.Scope) + describeLostDeleted(w.Scope))
 		st.Warnings[i].Hints = withFolderHint(w.Hints, w.Scope.Folder)
 		st.Warnings[i].Text, st.Warnings[i].Hints = withUnreadableNames(st.Warnings[i].Text, st.Warnings[i].Hints, w.Scope.Unreadable)
 	}
@@ -34,6 +34,7 @@ func causeWithFileNames(c control.Cause) control.Cause {
 	var described []string
 	for _, w := range c.Warnings {
 		c.Text, c.Hints = withUnreadableNames(c.Text, c.Hints, w.Scope.Unreadable)
+		c.Text += phrase.Of(describeLostDeleted(w.Scope))
 		if w.Scope.Traces == nil {
 			continue
 		}
@@ -46,6 +47,14 @@ func causeWithFileNames(c control.Cause) control.Cause {
 		}
 	}
 	return c
+}
+
+// describeLostDeleted returns a sentence with a leading space, or "".
+func describeLostDeleted(scope control.Scope) string {
+	if len(scope.LostDeleted) == 0 {
+		return ""
+	}
+	return " Lost: " + strings.Join(scope.LostDeleted, ", ") + "."
 }
 
 // describeTraces returns a sentence with a leading space, or "".

@@ -97,6 +97,7 @@ func (svc *Service) VaultConditions(v *vaultpool.Vault) (list []control.Conditio
 		add(warncode.VaultHarmed, check.Intro("when you have found the cause"), "%s.", describeHarm(v.Name(), harm))
 		harmed := &list[len(list)-1]
 		harmed.Scope.Incident = true
+		harmed.Scope.LostDeleted = lostDeletedFiles(harm)
 		if isExcused {
 			harmed.Hints = slices.Insert(harmed.Hints, 0, hint.Say("first plug in %s", v.Name()))
 			harmed.Hints = harmed.Hints.Append(step.ForgetVault(v.Name()))
@@ -175,5 +176,29 @@ func describeHarm(vault string, harm vaultpool.Harm) string {
 	if harm.LostSnapshots > 0 {
 		losses = append(losses, quantity.Count(int64(harm.LostSnapshots), "lost snapshot"))
 	}
-	return fmt.Sprintf("a check of vault %s found %s; whatever the shares still have is uploaded again", vault, strings.Join(losses, " and "))
+	var clauses, shares []string
+	if len(losses) > 0 {
+		clauses = append(clauses,
+			fmt.Sprintf("a check of vault %s found %s; whatever the shares still have is uploaded again", vault, strings.Join(losses, " and ")))
+	}
+	for _, lost := range harm.Deleted {
+		shares = append(shares, lost.Share)
+	}
+	if len(shares) > 0 {
+		clauses = append(clauses, fmt.Sprintf("vault %s has lost deleted files of %s", vault, strings.Join(shares, ", ")))
+	}
+	return strings.Join(clauses, "; ")
+}
+
+// lostDeletedFiles returns the value for control.Scope.LostDeleted. "…" stands for the files whose names are unknown.
+func lostDeletedFiles(harm vaultpool.Harm) (paths []string) {
+	for _, lost := range harm.Deleted {
+		for _, file := range lost.Files {
+			paths = append(paths, shell.EscapePath(lost.Share)+"/"+file)
+		}
+		if lost.More {
+			paths = append(paths, shell.EscapePath(lost.Share)+"/…")
+		}
+	}
+	return paths
 }
