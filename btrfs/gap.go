@@ -3,7 +3,6 @@ package btrfs
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,58 +24,11 @@ import (
 type Gap struct {
 	Path   string `json:"path"` // relative to the share, and escaped as by shell.EscapePath
 	Inode  uint64 `json:"inode"`
-	Offset int64  `json:"offset"` // at most probeBytes before a byte that cannot be read
+	Offset int64  `json:"offset,omitempty"` // at most probeBytes before a byte that cannot be read
 }
 
-// GapList is a list of gaps as a comparable value. The zero value is empty.
-type GapList string
-
-// ListGaps returns gaps as a GapList.
-func ListGaps(gaps []Gap) GapList {
-	if len(gaps) == 0 {
-		return ""
-	}
-	text, _ := json.Marshal(gaps) // strings and integers are always encodable
-	return GapList(text)
-}
-
-// Gaps returns the elements of l. A malformed list has none, and the next run finds the files again.
-func (l GapList) Gaps() (gaps []Gap) {
-	if l == "" || json.Unmarshal([]byte(l), &gaps) != nil {
-		return nil
-	}
-	return gaps
-}
-
-// GapPaths returns the paths of gaps without escapes.
-func GapPaths(gaps []Gap) (paths []string) {
-	for _, gap := range gaps {
-		paths = append(paths, shell.UnescapePath(gap.Path))
-	}
-	return paths
-}
-
-const (
-	// probeBytes covers the largest folio, all of which fails with one of its blocks.
-	probeBytes = 4 << 20
-	// maxGapBytes limits the gaps of a snapshot to the room in its record, which is about 150 short paths.
-	maxGapBytes = 16 << 10
-)
-
-// ErrTooManyGaps means that a record cannot name all unreadable files of a share.
-var ErrTooManyGaps = errors.New("too many files are unreadable")
-
-func checkGapsFit(gaps []Gap) error {
-	const fieldBytes = 80 // of the rest of a Gap in JSON
-	size := 0
-	for _, gap := range gaps {
-		size += fieldBytes + len(gap.Path)
-	}
-	if size > maxGapBytes {
-		return ErrTooManyGaps
-	}
-	return nil
-}
+// probeBytes covers the largest folio, all of which fails with one of its blocks.
+const probeBytes = 4 << 20
 
 // GapSearch says where [Pool.FindGaps] looks.
 type GapSearch struct {
@@ -98,7 +50,7 @@ func (p *Pool) FindGaps(ctx context.Context, share Share, search GapSearch) (_ [
 }
 
 func findGaps(ctx context.Context, tree fstree.Tree, search GapSearch) ([]Gap, error) {
-	f := gapFinder{tree: tree, buffer: make([]byte, probeBytes)}
+	f := gapFinder{tree: tree, buffer: make([]byte, probeBytes), isFound: map[uint64]bool{}}
 	for _, gap := range search.Known {
 		if err := f.probe(ctx, Extent{gap.Inode, gap.Offset, probeBytes}); err != nil {
 			return nil, err
@@ -135,14 +87,15 @@ func findGaps(ctx context.Context, tree fstree.Tree, search GapSearch) ([]Gap, e
 
 // gapFinder collects the unreadable files of one subvolume.
 type gapFinder struct {
-	tree   fstree.Tree
-	buffer []byte
-	gaps   []Gap
+	tree    fstree.Tree
+	buffer  []byte
+	gaps    []Gap
+	isFound map[uint64]bool // by inode
 }
 
 // probe reads an extent from the disk, and adds the names of its file if that fails. The file need not exist.
 func (f *gapFinder) probe(ctx context.Context, e Extent) error {
-	if e.Inode == 0 || slices.ContainsFunc(f.gaps, func(gap Gap) bool { return gap.Inode == e.Inode }) {
+	if e.Inode == 0 || f.isFound[e.Inode] {
 		return nil
 	}
 	inode, err := f.tree.FindInode(e.Inode)
@@ -190,7 +143,8 @@ func (f *gapFinder) add(inode uint64, offset int64) error {
 		}
 		f.gaps = append(f.gaps, Gap{Path: shell.EscapePath(at), Inode: inode, Offset: offset})
 	}
-	return checkGapsFit(f.gaps)
+	f.isFound[inode] = true
+	return nil
 }
 
 // leaveOut deletes those of the suspects from a draft that are unreadable, and returns them.
@@ -199,7 +153,8 @@ func leaveOut(ctx context.Context, draft fstree.Tree, suspects []Gap) ([]Gap, er
 	if err != nil {
 		return nil, err
 	}
-	for _, at := range GapPaths(gaps) {
+	for _, gap := range gaps {
+		at := shell.UnescapePath(gap.Path)
 		file, err := sys.OpenBeneath(draft.Root, at, unix.O_RDONLY, 0)
 		if err == nil {
 			_, err = Unlock(file)

@@ -44,6 +44,7 @@ import (
 //	12 ‖ appliance ‖ pool                   Place
 //	13 ‖ name                               Policy that has ended; see KeepExclusions
 //	14 ‖ appliance ‖ pool                   Place that was removed; see FormerSettings
+//	15 ‖ subvolume ‖ inode                  Suspect; inode is uint64
 const (
 	kindSchema      = 0x00
 	kindAppliance   = 0x01
@@ -64,6 +65,7 @@ const (
 	kindPlace       = 0x12
 	kindExclusions  = 0x13
 	kindFormerPlace = 0x14
+	kindSuspect     = 0x15
 )
 
 const (

@@ -37,6 +37,7 @@ var formats = map[byte]format{
 	kindPlace:       {"place", func() any { return &Place{} }, true},
 	kindExclusions:  {"exclusions", func() any { return &Policy{} }, true},
 	kindFormerPlace: {"former place", func() any { return &Place{} }, true},
+	kindSuspect:     {"suspect", func() any { return &Suspect{} }, false},
 	kindMigration:   {"migration", nil, false},
 }
 

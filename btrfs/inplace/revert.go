@@ -32,9 +32,9 @@ type RevertRequest struct {
 	// Ignored is the filter with which To was copied. Live files that it leaves out stay as they are. All metadata is then
 	// read, and a file that differs and has hard links gets a new inode.
 	Ignored ignore.Filter
-	// Gaps has the paths in the share, escaped as by shell.EscapePath, of the files that To lacks because they were unreadable. Live
-	// files there stay as they are. All metadata is then read.
-	Gaps []string
+	// Gaps has the files, relative to the share, that To lacks because they were unreadable. Live files there stay as they are. In
+	// a folder with unnamed ones, so does every regular file that To lacks. All metadata is then read.
+	Gaps btrfs.Gaps
 
 	// Folder, unless it is empty, limits the revert to the directory at this path in the share. Missing directories above
 	// it are created. A file that differs and has a hard link outside gets a new inode. All metadata of the folder is read.

@@ -111,7 +111,7 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 		return nil, err
 	}
 	// Only a walk by name can leave out the private directory, ignored or unreadable files, a moved folder, or all but a folder.
-	isWhole := pinned.private == "" && r.Ignored.IsZero() && len(r.Gaps) == 0 && len(planner.pins.moved) == 0 && r.Folder == ""
+	isWhole := pinned.private == "" && r.Ignored.IsZero() && r.Gaps.IsEmpty() && len(planner.pins.moved) == 0 && r.Folder == ""
 	planner.related = isWhole && liveRoot.IsSame(toRoot.FileInode)
 	if planner.related {
 		planner.candidates, err = p.candidates(ctx, t)
@@ -127,7 +127,7 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, r RevertRequest, b
 	if err != nil {
 		return nil, err
 	}
-	if err := planner.pinGaps(r.Gaps); err != nil {
+	if err := planner.pinGaps(ctx, r.Gaps, toRoot); err != nil {
 		return nil, err
 	}
 	if !r.Ignored.IsZero() {

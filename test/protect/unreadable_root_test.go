@@ -119,3 +119,59 @@ func TestTakeOver_NamesUnreadableFile(t *testing.T) {
 		l.b.InPool("grep -qx fine photos/other; test ! -e photos/song")
 	})
 }
+
+//test:full
+func TestRun_PassesOverHundredsOfUnreadableFiles(t *testing.T) {
+	inPoolAndVault(t, func(t *testing.T, l placeLab) {
+		t.Helper()
+		a, pool := l.a, l.a.Pool.Path()
+		// Reflinks share the damaged block.
+		const clone = `cd photos; mkdir -p %[1]s; head -c 200K /dev/urandom >%[1]s/0
+			for n in {1..%[2]d}; do cp --reflink %[1]s/0 %[1]s/$n; done`
+		a.InPool(fmt.Sprintf(clone, "dir", 399) + "; mkdir fine; echo 0 >fine/other; cp dir/0 ../good")
+		l.start("last=1")
+		a.InPool(fmt.Sprintf(clone, "dir", 399))
+		a.InPool(fmt.Sprintf(clone, "late", 99) + "; cp late/0 ../good-late")
+		l.rot(t, "dir/0")
+		l.run()
+		a.InPool(fmt.Sprintf(clone, "late", 99))
+		l.rot(t, "late/0")
+		for i := range 3 {
+			a.InPool(fmt.Sprintf("echo %d >photos/fine/other", i))
+			l.run()
+		}
+		wantCount := func(count string) {
+			t.Helper()
+			if status, _, _ := a.Run("status"); !strings.Contains(status, "cannot read "+count+" files") {
+				t.Errorf("the status does not count %s files:\n%s", count, status)
+			}
+		}
+		wantCount("500")
+		before := a.Must("snapshot", "list", "photos")
+		l.run()
+		if after := a.Must("snapshot", "list", "photos"); strings.Count(after, "\n") != strings.Count(before, "\n") {
+			t.Errorf("a run of the unchanged share has changed the snapshots from\n%sto\n%s", before, after)
+		}
+		for file, good := range map[string]string{"dir/0": "good", "dir/99": "good", "dir/399": "good", "late/99": "good-late"} {
+			a.Must(slices.Concat([]string{"restore", "photos/" + file, "--to", pool + "/last"}, l.from)...)
+			a.InPool("cmp last " + good + "; rm last")
+		}
+		a.Must("restore", "photos/fine", "--to", pool+"/fine")
+		a.Refuses(exitIncomplete, "late/0", "restore", "photos/late", "--to", pool+"/late")
+		a.Refuses(exitIncomplete, "dir/0", "restore", "photos", "--as", "again")
+		a.InPool("grep -qx 2 again/fine/other")
+
+		a.InPool("echo mistake >photos/fine/other; echo mistake >photos/fine/new")
+		if out := a.Must("rollback", "photos", "--to", "latest", "--yes"); !strings.Contains(out, "500 files") {
+			t.Errorf("the rollback does not count the files:\n%s", out)
+		}
+		a.InPool("cd photos; grep -qx 2 fine/other; test ! -e fine/new; test $(find dir late -type f | wc -l) = 500")
+
+		l.rot(t, "late/0")
+		l.run()
+		wantCount("400")
+		a.InPool("rm -r photos/dir")
+		l.run()
+		l.wantGapWarning(t, false)
+	})
+}

@@ -1,54 +1,80 @@
 package model
 
 import (
-	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/shell"
 )
-
-// GapsIn returns the paths of the unreadable files in a directory of the snapshot, relative to it and escaped as by
-// shell.EscapePath. "" and "." are its top.
-func (p Provenance) GapsIn(dir string) (paths []string) {
-	for _, gap := range p.Gaps {
-		if path.Clean(dir) == "." {
-			paths = append(paths, gap.Path)
-		} else if rel, isInside := strings.CutPrefix(gap.Path, shell.EscapePath(dir)+"/"); isInside {
-			paths = append(paths, rel)
-		}
-	}
-	return paths
-}
 
 // LastBeforeGaps returns the indexes of the snapshots with the last good versions of the files that retained snapshots lack
 // as unreadable. history is that of one share, oldest first. A gap goes by its inode, so it follows a rename.
 func LastBeforeGaps(history []Snapshot, isRetained func(index int) bool) (kept []int) {
 	for i, s := range history {
-		if len(s.Provenance.Gaps) == 0 || !isRetained(i) {
+		gaps := s.Provenance.Gaps
+		if gaps.IsEmpty() || !isRetained(i) {
 			continue
 		}
-		for _, gap := range s.Provenance.Gaps {
-			kept = append(kept, lastWithout(gap, history[:i])...)
+		for _, gap := range gaps.Named {
+			kept = append(kept, lastWith(history[:i], func(earlier btrfs.Gaps) presence { return namedFileIn(earlier, gaps, gap) })...)
+		}
+		if len(gaps.Unnamed) > 0 {
+			kept = append(kept, lastWith(history[:i], func(earlier btrfs.Gaps) presence { return unnamedFilesIn(earlier, gaps) })...)
 		}
 	}
 	slices.Sort(kept)
 	return slices.Compact(kept)
 }
 
-// lastWithout returns the last snapshot that does not have a gap and, if that is damaged, also the last intact one.
-func lastWithout(gap btrfs.Gap, history []Snapshot) (kept []int) {
-	isSame := func(other btrfs.Gap) bool { return other.Inode == gap.Inode }
+// presence says whether an earlier snapshot has files that a later one lacks as unreadable.
+type presence uint8
+
+const (
+	absent presence = iota
+	perhapsPresent
+	present
+)
+
+func namedFileIn(earlier, later btrfs.Gaps, file btrfs.Gap) presence {
+	switch {
+	case slices.ContainsFunc(earlier.Named, func(gap btrfs.Gap) bool { return gap.Inode == file.Inode }):
+		return absent
+	case len(earlier.Unnamed) == 0:
+		return present
+	case earlier.Digest == later.Digest:
+		return absent
+	}
+	return perhapsPresent
+}
+
+func unnamedFilesIn(earlier, later btrfs.Gaps) presence {
+	switch {
+	case earlier.IsEmpty():
+		return present
+	case earlier.Digest == later.Digest:
+		return absent
+	}
+	return perhapsPresent
+}
+
+// lastWith returns the last snapshot that has some files and, if that is damaged, also the last intact one. Of the later ones that
+// may have the files, it returns the same for each set of gaps.
+func lastWith(history []Snapshot, filesIn func(btrfs.Gaps) presence) (kept []int) {
+	hasIntact := map[string]bool{} // has an entry for each set of gaps that is kept; "" stands for all that have the files
 	for i, s := range slices.Backward(history) {
-		if !s.IsUnmodified() || slices.ContainsFunc(s.Provenance.Gaps, isSame) {
+		found := filesIn(s.Provenance.Gaps)
+		if !s.IsUnmodified() || found == absent {
 			continue
 		}
-		if s.IsIntact() {
+		if found == present && s.IsIntact() {
 			return append(kept, i)
 		}
-		if kept == nil {
+		set := ""
+		if found == perhapsPresent {
+			set = s.Provenance.Gaps.Digest
+		}
+		if isDone, isKept := hasIntact[set]; !isKept || (s.IsIntact() && !isDone) {
 			kept = append(kept, i)
+			hasIntact[set] = s.IsIntact()
 		}
 	}
 	return kept

@@ -1,7 +1,9 @@
 package model
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"btrmesh/btrfs"
@@ -9,11 +11,19 @@ import (
 
 func TestLastBeforeGaps(t *testing.T) {
 	lacking := func(inodes ...uint64) Snapshot {
-		s := Snapshot{Condition: Intact}
+		var gaps []btrfs.Gap
 		for _, inode := range inodes {
-			s.Provenance.Gaps = append(s.Provenance.Gaps, btrfs.Gap{Inode: inode})
+			gaps = append(gaps, btrfs.Gap{Path: fmt.Sprint(inode), Inode: inode})
 		}
-		return s
+		return Snapshot{Condition: Intact, Provenance: Provenance{Gaps: btrfs.DescribeGaps(gaps)}}
+	}
+	// many lacks more files than a record can name.
+	many := func(first, last uint64) Snapshot {
+		var inodes []uint64
+		for inode := first; inode <= last; inode++ {
+			inodes = append(inodes, inode)
+		}
+		return lacking(inodes...)
 	}
 	for name, c := range map[string]struct {
 		history []Snapshot
@@ -26,6 +36,11 @@ func TestLastBeforeGaps(t *testing.T) {
 		"never readable":   {[]Snapshot{lacking(1), lacking(1)}, nil},
 		"damaged fallback": {[]Snapshot{lacking(), {Condition: Damaged}, {Condition: Damaged}, lacking(1)}, []int{0, 2}},
 		"modified":         {[]Snapshot{lacking(), {Condition: Modified}, lacking(1)}, []int{0}},
+		"many":             {[]Snapshot{lacking(), lacking(), many(1, 900), many(1, 900)}, []int{1}},
+		"more unnamed":     {[]Snapshot{lacking(), many(1, 900), many(1, 900), many(1, 901), many(1, 901)}, []int{0, 2}},
+		"other unnamed":    {[]Snapshot{lacking(), many(1, 900), many(2, 901)}, []int{0, 1}},
+		"once named":       {[]Snapshot{lacking(), lacking(900), lacking(900), many(1, 900)}, []int{0, 2}},
+		"once unnamed":     {[]Snapshot{lacking(), lacking(), many(1, 900), lacking(900)}, []int{1, 2}},
 	} {
 		isNewest := func(i int) bool { return i == len(c.history)-1 }
 		if got := LastBeforeGaps(c.history, isNewest); !slices.Equal(got, c.want) {
@@ -34,17 +49,10 @@ func TestLastBeforeGaps(t *testing.T) {
 	}
 }
 
-func TestProvenance_GapsIn(t *testing.T) {
-	p := Provenance{Gaps: []btrfs.Gap{{Path: "dir/a"}, {Path: "dir2/b"}}}
-	for dir, want := range map[string][]string{"": {"dir/a", "dir2/b"}, ".": {"dir/a", "dir2/b"}, "dir": {"a"}, "other": nil} {
-		if got := p.GapsIn(dir); !slices.Equal(got, want) {
-			t.Errorf("GapsIn(%q) = %q, want %q", dir, got, want)
-		}
-	}
-}
-
 func TestParseProvenance_RefusesGapOutsideShare(t *testing.T) {
-	if _, err := ParseProvenance(`{"version":1,"gaps":[{"path":"../secret"}]}`); err == nil {
-		t.Error("the path was accepted")
+	for _, gaps := range []string{`{"named":[{"path":"../secret"}]}`, `{"unnamed":[{"path":"../secret","files":1}]}`} {
+		if _, err := ParseProvenance(`{"version":1,"gaps":` + gaps + `}`); err == nil || !strings.Contains(err.Error(), "not inside") {
+			t.Errorf("%s: got %v", gaps, err)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/shell"
 )
 
 // ProvenanceVersion is the format version of Provenance. Fields may be added without raising it.
@@ -48,8 +49,8 @@ type Provenance struct {
 	Ignored ignore.Filter `json:"ignored,omitzero"`
 	// Remainder says whether Ignored has left any file.
 	Remainder ignore.Remainder `json:"remainder,omitempty"`
-	// Gaps lists the files that the snapshot lacks because the source could not read them.
-	Gaps []btrfs.Gap `json:"gaps,omitempty"`
+	// Gaps describes the files that the snapshot lacks because the source could not read them.
+	Gaps btrfs.Gaps `json:"gaps,omitzero"`
 
 	// Conversions lists all that were ever made in the subvolume, whatever has become of their results.
 	Conversions []Conversion `json:"conversions,omitempty"`
@@ -171,6 +172,14 @@ func ParseProvenance(text string) (Provenance, error) {
 		}
 	}
 	folders := slices.Clone(p.Converted)
+	for _, folder := range p.Gaps.Unnamed {
+		if folder.Files <= 0 {
+			return Provenance{}, fmt.Errorf("parse provenance: folder %.80q has %d unreadable files", folder.Path, folder.Files)
+		}
+		if folder.Path != "." {
+			folders = append(folders, shell.UnescapePath(folder.Path))
+		}
+	}
 	for _, c := range p.Conversions {
 		folders = append(folders, c.Folder)
 	}

@@ -122,8 +122,8 @@ type RevertedPart struct {
 	From string `json:"from,omitempty"`
 	// Ignored is the filter with which To was copied.
 	Ignored ignore.Filter `json:"ignored,omitzero"`
-	// Gaps has the escaped paths of the files that To lacks because they were unreadable.
-	Gaps []string `json:"gaps,omitempty"`
+	// Gaps has the files that To lacks because they were unreadable.
+	Gaps btrfs.Gaps `json:"gaps,omitzero"`
 
 	// Altered counts the files of To that programs had changed or deleted again when a rollback finished.
 	Altered int64 `json:"altered,omitempty"`

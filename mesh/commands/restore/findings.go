@@ -27,7 +27,7 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []finding
 	if part.Snapshot.Provenance.Edited {
 		notices = append(notices, finding.Of(finding.Edited{Snapshot: part.Snapshot.Name}))
 	}
-	if files := part.Snapshot.Provenance.GapsIn("."); len(files) > 0 {
+	if files := part.Snapshot.Provenance.Gaps; !files.IsEmpty() {
 		notices = append(notices, finding.Of(finding.Unreadable{Snapshot: part.Snapshot.Name, Files: files}))
 	}
 	if from.IsFiltered() {

@@ -264,9 +264,13 @@ func (p *Plan) Describe() Change {
 		if step.Snapshot.IsFiltered() {
 			change.Notices = append(slices.Clip(change.Notices), p.noticeOfFilter(step))
 		}
-		if gaps := step.gaps(); len(gaps) > 0 {
+		if gaps := step.gaps(); !gaps.IsEmpty() {
 			lacks := finding.Unreadable{Snapshot: step.Snapshot.Name, Files: gaps}
 			change.Notices = append(slices.Clip(change.Notices), finding.Notice{Part: restore.PartName(step.Path), Finding: lacks})
+			if len(gaps.Unnamed) > 0 && step.IsLive() {
+				stay := finding.UnnamedFilesStay{Folders: gaps.Unnamed}
+				change.Notices = append(change.Notices, finding.Notice{Part: restore.PartName(step.Path), Finding: stay})
+			}
 		}
 		if change.From == "" {
 			change.From = step.from
@@ -281,7 +285,7 @@ func (p *Plan) Describe() Change {
 }
 
 // gaps returns the value for [inplace.RevertRequest.Gaps].
-func (s *Step) gaps() []string { return s.Snapshot.Provenance.GapsIn(s.dir) }
+func (s *Step) gaps() btrfs.Gaps { return s.Snapshot.Provenance.Gaps.In(s.dir) }
 
 func (p *Plan) noticeOfFilter(step *Step) finding.Notice {
 	n := finding.Notice{Part: restore.PartName(step.Path), Finding: finding.Filtered{Ignored: step.Snapshot.Provenance.Ignored}}

@@ -80,10 +80,11 @@ type Scope struct {
 	Alarm       *Alarm  // of a mass change
 	OtherAlarms []Alarm // that further places have raised about it
 	// These name files, so they are no part of a condition until a client may see them.
-	Traces      *Traces
-	Folder      FolderHint
-	Unreadable  []string // the addresses of files that a disk cannot read, escaped as by shell.EscapePath
-	LostDeleted []string // the deleted files that a vault has lost, as SHARE/PATH and likewise escaped
+	Traces         *Traces
+	Folder         FolderHint
+	Unreadable     []string // the addresses of files that a disk cannot read, escaped as by shell.EscapePath
+	MoreUnreadable int      // those that Unreadable omits
+	LostDeleted    []string // the deleted files that a vault has lost, as SHARE/PATH and likewise escaped
 	// Events identifies each separate event behind the condition, by one or more keys. An event without a known key is news.
 	Events [][]string
 

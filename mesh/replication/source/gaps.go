@@ -8,8 +8,8 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/plan"
-	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
 )
@@ -27,7 +27,11 @@ func (s *sending) passOverUnreadable(ctx context.Context, failure error) error {
 		if (!isNamed && !mayBeKnown) || !s.sendsOwnShare() || ctx.Err() != nil {
 			break
 		}
-		search := btrfs.GapSearch{Known: btrfs.GapList(s.task.Gaps).Gaps(), WholeFiles: true, Failed: unreadable}
+		known, err := s.svc.suspectsOf(s.share.UUID)
+		if err != nil {
+			return errors.Join(failure, err)
+		}
+		search := btrfs.GapSearch{Known: known, WholeFiles: true, Failed: unreadable}
 		if attempt > 0 { // a second bad file suggests more, and each would cost another attempt
 			search.Since = s.known(s.run.Stored().Parent).OTransID + 1
 		}
@@ -51,7 +55,7 @@ func (s *sending) sendsOwnShare() bool {
 	return lifecycle.KindOf(s.task).OfShare() && !s.isForwarding()
 }
 
-// noteGaps stores the unreadable files of the share with the task, which gives up the snapshots that have them.
+// noteGaps stores the unreadable files of the share. The task gives up the snapshots that have them.
 func (s *sending) noteGaps(ctx context.Context, search btrfs.GapSearch) (isFound bool, _ error) {
 	pool, leave, err := s.svc.Pools.Use(ctx, s.svc.Pools.Of(s.task.Pool, s.task.PoolName), s.run.Cancel)
 	if err != nil {
@@ -63,43 +67,79 @@ func (s *sending) noteGaps(ctx context.Context, search btrfs.GapSearch) (isFound
 		return false, err
 	}
 	s.svc.Log.Warn("unreadable files left out", "task", s.task.Name, "files", len(gaps))
+	if err := s.svc.Store.AddSuspects(s.share.UUID, asSuspects(gaps)); err != nil {
+		return false, fmt.Errorf("store unreadable files: %w", err)
+	}
 	return true, s.svc.Store.Update(func(tx *state.Tx) error {
 		return s.change(tx, func(t *state.Task) {
-			t.Gaps = string(btrfs.ListGaps(gaps))
+			t.Gaps = string(btrfs.DescribeGaps(gaps).List())
 			t.SkipBacklog = true
 			t.Stalled = plan.MaxStalledResumes
 		})
 	})
 }
 
-// hasHealed reports whether a file that the copy lacks can be read again. A repair of the disk does not change the share.
-func (s *sending) hasHealed(ctx context.Context) (bool, error) {
-	known := btrfs.GapList(s.task.Gaps).Gaps()
-	if len(known) == 0 || !s.sendsOwnShare() {
+// hasOtherGaps reports whether the unreadable files are no longer those that the copy lacks. A repair of the disk does not change
+// the share.
+func (s *sending) hasOtherGaps(ctx context.Context) (bool, error) {
+	if s.task.Gaps == "" || !s.sendsOwnShare() {
 		return false, nil
 	}
+	known, err := s.svc.suspectsOf(s.share.UUID)
+	if err != nil {
+		return false, err
+	}
 	remaining, err := s.pool.FindGaps(ctx, s.share, btrfs.GapSearch{Known: known})
-	return len(remaining) < len(known), err
+	return btrfs.DescribeGaps(remaining).Digest != btrfs.GapList(s.task.Gaps).Gaps().Digest, err
 }
 
 // suspects returns, by subvolume, the files that any task has found unreadable. All places share the snapshots of a tree, so
 // those must leave out the same files. A tree without a target loses nothing by keeping them.
-func (svc *Service) suspects(pool *pools.Pool, tr tree) (map[btrfs.UUID][]btrfs.Gap, error) {
+func (svc *Service) suspects(tr tree) (map[btrfs.UUID][]btrfs.Gap, error) {
 	isSent := func(m member) bool {
 		return slices.ContainsFunc(m.tasks, func(t state.Task) bool { return !t.LocalOnly })
 	}
 	if !slices.ContainsFunc(tr, isSent) {
 		return nil, nil
 	}
-	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	if err != nil {
-		return nil, fmt.Errorf("read tasks: %w", err)
-	}
 	suspects := map[btrfs.UUID][]btrfs.Gap{}
-	for _, t := range tasks {
-		if t.Pool == pool.UUID && t.Enabled && t.Gaps != "" {
-			suspects[t.ShareUUID] = append(suspects[t.ShareUUID], btrfs.GapList(t.Gaps).Gaps()...)
+	for _, m := range tr {
+		known, err := svc.suspectsOf(m.share.UUID)
+		if err != nil {
+			return nil, err
 		}
+		suspects[m.share.UUID] = known
 	}
 	return suspects, nil
+}
+
+// suspectsOf returns the suspects of one subvolume, without their paths.
+func (svc *Service) suspectsOf(share btrfs.UUID) (gaps []btrfs.Gap, _ error) {
+	stored, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Suspect, error) { return tx.Suspects(share) })
+	if err != nil {
+		return nil, fmt.Errorf("read unreadable files: %w", err)
+	}
+	for _, suspect := range stored {
+		gaps = append(gaps, btrfs.Gap{Inode: suspect.Inode, Offset: suspect.Offset})
+	}
+	return gaps, nil
+}
+
+// clearSuspects forgets the suspects that a new snapshot has found readable or deleted. After a failure, the next one tries again.
+func (svc *Service) clearSuspects(job *btrfs.SnapshotJob) {
+	isLeftOut := map[uint64]bool{}
+	for _, gap := range job.Gaps {
+		isLeftOut[gap.Inode] = true
+	}
+	cleared := seq.Filter(job.Suspects, func(gap btrfs.Gap) bool { return !isLeftOut[gap.Inode] })
+	if err := svc.Store.DropSuspects(job.Share.UUID, asSuspects(cleared)); err != nil {
+		svc.Log.Warn("readable files still suspected", "share", job.Share.Name, "err", err)
+	}
+}
+
+func asSuspects(gaps []btrfs.Gap) (suspects []state.Suspect) {
+	for _, gap := range gaps {
+		suspects = append(suspects, state.Suspect{Inode: gap.Inode, Offset: gap.Offset})
+	}
+	return suspects
 }

@@ -35,12 +35,12 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if err != nil {
 		return plan.Decision{}, err
 	}
-	hasHealed, err := s.hasHealed(ctx)
+	hasOtherGaps, err := s.hasOtherGaps(ctx)
 	if err != nil {
 		return plan.Decision{}, err
 	}
 	isActive := lifecycle.PhaseOf(s.task) == task.Active
-	if outdated || s.svc.rounds.owesRetry(s.task) || (isActive && (hasHealed || s.owesFlags())) {
+	if outdated || s.svc.rounds.owesRetry(s.task) || (isActive && (hasOtherGaps || s.owesFlags())) {
 		now.Generation = math.MaxUint64
 	}
 	if now.Own, err = s.failbackParent(ctx); err != nil {

@@ -113,7 +113,7 @@ func (s *sending) committed(ctx context.Context, sent *multicast) error {
 			t.SkipBacklog = false
 			noteFlags(t)
 			if s.sendsOwnShare() {
-				t.Gaps = string(btrfs.ListGaps(s.sent.Gaps))
+				t.Gaps = string(s.sent.Gaps.List())
 			}
 			t.RunRequested = cmp.Or(t.RunRequested, s.followUp())
 			if t.FullRequested { // during this run

@@ -52,7 +52,7 @@ func (svc *Service) snapshotTree(
 		if err := svc.checkNotReverting(pool, tr.shares()...); err != nil {
 			return err
 		}
-		suspects, err := svc.suspects(pool, tr)
+		suspects, err := svc.suspects(tr)
 		if err != nil {
 			return err
 		}
@@ -84,6 +84,11 @@ func (svc *Service) take(
 		return nil, err
 	}
 	svc.record(context.WithoutCancel(ctx), pool, tr, jobs)
+	for _, job := range jobs {
+		if job.Err == nil {
+			svc.clearSuspects(job)
+		}
+	}
 	return jobs, nil
 }
 

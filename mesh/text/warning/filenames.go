@@ -20,7 +20,7 @@ func WithFileNames(st control.Status) control.Status {
 	for i, w := range st.Warnings {
 		st.Warnings[i].Text += phrase.Of(describeTraces(w.Scope) + describeLostDeleted(w.Scope))
 		st.Warnings[i].Hints = withFolderHint(w.Hints, w.Scope.Folder)
-		st.Warnings[i].Text, st.Warnings[i].Hints = withUnreadableNames(st.Warnings[i].Text, st.Warnings[i].Hints, w.Scope.Unreadable)
+		st.Warnings[i].Text, st.Warnings[i].Hints = withUnreadableNames(st.Warnings[i].Text, st.Warnings[i].Hints, w.Scope)
 	}
 	st.Causes = slices.Clone(st.Causes)
 	for i, c := range st.Causes {
@@ -33,7 +33,7 @@ func causeWithFileNames(c control.Cause) control.Cause {
 	c.Alarms = slices.Clone(c.Alarms)
 	var described []string
 	for _, w := range c.Warnings {
-		c.Text, c.Hints = withUnreadableNames(c.Text, c.Hints, w.Scope.Unreadable)
+		c.Text, c.Hints = withUnreadableNames(c.Text, c.Hints, w.Scope)
 		c.Text += phrase.Of(describeLostDeleted(w.Scope))
 		if w.Scope.Traces == nil {
 			continue

@@ -3,6 +3,7 @@ package warning
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
@@ -27,7 +28,7 @@ func (svc *Service) unreadableFiles() (list []control.Condition, _ error) {
 	isListed := map[btrfs.UUID]bool{}
 	for _, t := range tasks {
 		gaps := btrfs.GapList(t.Gaps).Gaps()
-		if !t.Enabled || len(gaps) == 0 || isListed[t.ShareUUID] {
+		if !t.Enabled || gaps.IsEmpty() || isListed[t.ShareUUID] {
 			continue
 		}
 		isListed[t.ShareUUID] = true
@@ -37,25 +38,31 @@ func (svc *Service) unreadableFiles() (list []control.Condition, _ error) {
 		}
 		c := apiview.Condition(warncode.ShareUnreadableFiles, phrase.Sprintf("%s:%s", t.PoolName, t.Share), hints,
 			"the disk cannot read %s of %s. The rest is copied, and the copies keep any earlier version.",
-			quantity.Count(int64(len(gaps)), "file"), t.Share)
+			quantity.Count(int64(gaps.Count()), "file"), t.Share)
 		c.Scope.Shares = []string{t.Share}
-		c.Scope.Evidence = fmt.Sprint(len(gaps), gaps[0].Inode)
-		for _, gap := range gaps {
+		c.Scope.Evidence = gaps.Digest
+		for _, gap := range gaps.Named[:min(len(gaps.Named), maxGapHints)] {
 			c.Scope.Unreadable = append(c.Scope.Unreadable, shell.EscapePath(t.PoolName+":"+t.Share)+"/"+gap.Path)
 		}
+		c.Scope.MoreUnreadable = gaps.Count() - len(c.Scope.Unreadable)
 		list = append(list, c)
 	}
 	return list, nil
 }
 
 // withUnreadableNames replaces the first hint of unreadableFiles with commands for the files, and adds their names to the text.
-func withUnreadableNames(text phrase.Text, hints hint.List, files []string) (phrase.Text, hint.List) {
+func withUnreadableNames(text phrase.Text, hints hint.List, scope control.Scope) (phrase.Text, hint.List) {
+	files := scope.Unreadable
 	if len(files) == 0 {
 		return text, hints
 	}
 	var restores hint.List
-	for _, file := range files[:min(len(files), maxGapHints)] {
+	for _, file := range files {
 		restores = append(restores, hint.Restore.For(file).Switch("--overwrite").Remark("its last good version; or delete the file"))
 	}
-	return text + phrase.Sprintf(" Unreadable: %s.", btrfs.Some(files)), slices.Concat(restores, hints[min(len(hints), 1):])
+	named := strings.Join(files, ", ")
+	if scope.MoreUnreadable > 0 {
+		named += fmt.Sprintf(" and %d more", scope.MoreUnreadable)
+	}
+	return text + phrase.Sprintf(" Unreadable: %s.", named), slices.Concat(restores, hints[min(len(hints), 1):])
 }
