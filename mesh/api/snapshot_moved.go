@@ -27,7 +27,8 @@ func (a *API) movedFileWarnings(ctx context.Context, r *inventory.Replica, chang
 	defer cancel()
 	report, err := a.svc.Inventory.Ask(asking, source)
 	if err != nil {
-		return []phrase.Text{phrase.Sprintf("%s could not be asked, so files that have moved from %s to its other shares may have no other backup",
+		return []phrase.Text{phrase.Sprintf(
+			"%s could not be asked, so files that have moved from %s to its other shares may have no other backup",
 			a.Peers.NameOf(source), r.ShareName())}
 	}
 	var names, addresses []string
