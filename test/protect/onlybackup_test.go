@@ -38,8 +38,7 @@ func TestSnapshotDelete_OnASecondNASNamesTheSharesThatAreBehind(t *testing.T) {
 				time.Sleep(time.Minute)
 				c.after(p)
 
-				deletion := control.DeleteSnapshots{Share: "photos@nas-a", Before: "latest"}
-				deletion.DryRun = true
+				deletion := control.DeleteSnapshots{Share: "photos@nas-a", Before: "latest", DryRun: true}
 				change, err := b.DeleteSnapshots(b.Ctx(), deletion)
 				b.Check(err)
 				said := fmt.Sprint(phrase.Strings(change.Warnings))
