@@ -9,11 +9,13 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/phrase"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
 
@@ -63,10 +65,20 @@ type fetched struct {
 type Skipped struct {
 	Files []string // escaped as by shell.EscapePath, and sorted
 	More  bool     // there is known damage that was not left out
+
+	Unnamed []btrfs.GapFolder // counts the files that Files omits; the paths are not adjusted
+}
+
+// SkippedGaps returns the files that a restore lacks because their source could not read them.
+func SkippedGaps(gaps btrfs.Gaps) Skipped { return Skipped{Files: gaps.Files(), Unnamed: gaps.Unnamed} }
+
+// Explain returns the error of the restore.
+func (s Skipped) Explain(restored string) *problem.Error {
+	return fail.FilesSkipped(restored, s.Files, btrfs.Gaps{Unnamed: s.Unnamed}.Count(), s.More)
 }
 
 // IsZero reports whether the restore was complete.
-func (s Skipped) IsZero() bool { return len(s.Files) == 0 && !s.More }
+func (s Skipped) IsZero() bool { return len(s.Files) == 0 && len(s.Unnamed) == 0 && !s.More }
 
 // Paths returns Files without escapes.
 func (s Skipped) Paths() []string {
@@ -79,7 +91,7 @@ func (s Skipped) Paths() []string {
 
 // Below returns s for a tree that was restored at dir.
 func (s Skipped) Below(dir string) Skipped {
-	moved := Skipped{More: s.More}
+	moved := Skipped{More: s.More, Unnamed: s.Unnamed}
 	for _, file := range s.Files {
 		moved.Files = append(moved.Files, path.Join(shell.EscapePath(dir), file))
 	}
@@ -89,6 +101,7 @@ func (s Skipped) Below(dir string) Skipped {
 // Add includes the damage of another part of the restore.
 func (s *Skipped) Add(other Skipped) {
 	s.Files = append(s.Files, other.Files...)
+	s.Unnamed = append(s.Unnamed, other.Unnamed...)
 	s.More = s.More || other.More
 }
 

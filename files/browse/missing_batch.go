@@ -92,8 +92,8 @@ func (f *refilling) isRightVersion(e found) bool {
 	}
 	content := e.history.selectSeen(e.sighting, e.walk.at)
 	h := content.history
-	mayLackFiles := e.Entry.IsDir() && (!e.filter().IsZero() || len(content.unreadable()) > 0)
-	return !mayLackFiles && !content.isDamaged() && !f.passesOver(h, e.snapshot) && !h.isUnreadableNow()
+	mayLackFiles := e.Entry.IsDir() && (!e.filter().IsZero() || !content.unreadable().IsEmpty())
+	return !mayLackFiles && !content.isDamaged() && !f.passesOver(h, e.snapshot) && !h.mayBeUnreadable()
 }
 
 // fitsCompanions reports whether each file with which an entry must agree is absent, or comes from the same snapshot.

@@ -153,7 +153,7 @@ func (r *restoring) shortfall(tense string) error {
 	var e *problem.Error
 	switch {
 	case !r.skipped.IsZero():
-		e = fail.FilesSkipped(r.dest.name, r.skipped.Files, r.skipped.More)
+		e = r.skipped.Explain(r.dest.name)
 	case len(r.earlier.failures) > 0:
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored without %s.",
 			r.dest.name, tense, quantity.Count(int64(len(r.earlier.failures)), "deleted path"))
@@ -325,7 +325,7 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 	}
 	r.lost.Add(w.Lost)
 	r.skipped.Add(result.Skipped)
-	r.skipped.Add(Skipped{Files: content.unreadable()})
+	r.skipped.Add(SkippedGaps(content.unreadable()))
 	for _, stub := range slices.Sorted(maps.Keys(result.stubs)) {
 		at := path.Join(content.at, stub)
 		r.stubs[at] = true

@@ -47,14 +47,17 @@ func SnapshotDamaged(subject, snapshot string, files []string) *problem.Error {
 		phrase.Option("--skip-damaged", "skipping damaged files"))
 }
 
-// FilesSkipped reports a restore that left out damaged files. With more, the result may contain others.
-func FilesSkipped(restored string, files []string, more bool) *problem.Error {
+// FilesSkipped reports a restore that left out damaged files, and a number of unnamed ones. With more, the result may contain others.
+func FilesSkipped(restored string, files []string, unnamed int, more bool) *problem.Error {
 	e := problem.Errorf(problem.CodeRestoreIncomplete, "%s was restored without %s.",
-		restored, quantity.Count(int64(len(files)), "damaged file"))
-	if len(files) == 0 {
+		restored, quantity.Count(int64(len(files)+unnamed), "damaged file"))
+	if len(files)+unnamed == 0 {
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s was restored from a damaged snapshot.", restored)
 	}
 	e = naming(e, "skipped", files)
+	if unnamed > 0 {
+		e = e.Fact("and %d that the snapshot does not name", unnamed)
+	}
 	if more {
 		e = e.Fact("verification found further differences, so the restored files may be damaged too")
 	}

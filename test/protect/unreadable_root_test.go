@@ -133,6 +133,8 @@ func TestRun_PassesOverHundredsOfUnreadableFiles(t *testing.T) {
 		a.InPool(fmt.Sprintf(clone, "dir", 399))
 		a.InPool(fmt.Sprintf(clone, "late", 99) + "; cp late/0 ../good-late")
 		l.rot(t, "dir/0")
+		a.Must("task", "add", "photos", "--local-only", "--name", "local", "--every", "1h")
+		a.Must("task", "run", "local", "--wait") // its snapshot has the unreadable versions
 		l.run()
 		a.InPool(fmt.Sprintf(clone, "late", 99))
 		l.rot(t, "late/0")
@@ -156,9 +158,11 @@ func TestRun_PassesOverHundredsOfUnreadableFiles(t *testing.T) {
 			a.Must(slices.Concat([]string{"restore", "photos/" + file, "--to", pool + "/last"}, l.from)...)
 			a.InPool("cmp last " + good + "; rm last")
 		}
+		a.Must("restore", "photos/dir/399", "--to", pool+"/unnamed")
+		a.InPool("cmp good unnamed")
 		a.Must("restore", "photos/fine", "--to", pool+"/fine")
-		a.Refuses(exitIncomplete, "late/0", "restore", "photos/late", "--to", pool+"/late")
-		a.Refuses(exitIncomplete, "dir/0", "restore", "photos", "--as", "again")
+		a.Refuses(exitIncomplete, "without 100 damaged files", "restore", "photos/late", "--to", pool+"/late")
+		a.Refuses(exitIncomplete, "without 500 damaged files", "restore", "photos", "--as", "again")
 		a.InPool("grep -qx 2 again/fine/other")
 
 		a.InPool("echo mistake >photos/fine/other; echo mistake >photos/fine/new")

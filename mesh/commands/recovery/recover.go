@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"btrmesh/files/browse"
-	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/seq"
@@ -195,7 +194,7 @@ func (r *recovering) shortfall(ctx context.Context, failed []*lostShare) error {
 			e = e.Hint(hint.Space.Intro("first add space to the pool, or free some; to see what uses it"))
 		}
 	case !r.skipped.IsZero():
-		return restore.WithGaps(fail.FilesSkipped("the data", r.skipped.Files, r.skipped.More), r.plan.gaps)
+		return restore.WithGaps(r.skipped.Explain("the data"), r.plan.gaps)
 	case len(r.plan.gaps) > 0:
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "recovered %s, but other shares or newer snapshots may exist.",
 			countShares(len(r.plan.shares)))

@@ -118,7 +118,7 @@ func (a *Assembling) addAll(ctx context.Context) error {
 	used := map[string]StoredCopy{}
 	for _, one := range a.Placed {
 		used[one.Path] = one.copy
-		a.Skipped.Add(browse.Skipped{Files: one.Snapshot.Provenance.Gaps.Files()}.Below(one.Path))
+		a.Skipped.Add(browse.SkippedGaps(one.Snapshot.Provenance.Gaps).Below(one.Path))
 	}
 	described, err := a.Describe(ctx, a.Choice, used)
 	described.Notices = append(described.Notices, a.Notices...)

@@ -126,7 +126,7 @@ func PartName(at string) string {
 func (b Built) Incomplete(share string) error {
 	switch {
 	case !b.Skipped.IsZero():
-		e := fail.FilesSkipped(share, b.Skipped.Files, b.Skipped.More)
+		e := b.Skipped.Explain(share)
 		for _, part := range b.unplaced {
 			e = e.Fact("other data is in the way of the nested subvolume %s", part)
 		}
