@@ -107,7 +107,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	assessed := seq.Filter(all, isNamed)
 	paused := seq.Filter(health.PausedShares(tree, all, a.Now()), isNamed)
 	health.MarkWholes(assessed) // a part that was named stands for itself
-	st.Verdict = a.svc.View.WithPaused(apiview.Verdict(assessed), assessed, paused)
+	st.Verdict = apiview.Verdict(assessed)
 	switch {
 	case len(st.Protection) == 0 && len(paused) > 0:
 	case len(st.Protection) == 0:
@@ -117,6 +117,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	default:
 		st.Verdict.Headline = apiview.Headline(assessed)
 	}
+	st.Verdict = a.svc.View.WithPaused(st.Verdict, assessed, paused)
 	outline := sharetree.Arrange(st.Shown(), func(p control.Protection) (string, string) { return p.Appliance + ":" + p.Pool, p.Share })
 	for _, share := range shares {
 		parts := outline.At(share.Appliance+":"+share.Pool, share.Share).All()

@@ -85,23 +85,42 @@ func awayVerdict(shares []health.Protection) control.Verdict {
 	return control.Verdict{Text: text, Away: true}
 }
 
-// WithPaused adds the paused shares to the verdict on the assessed ones. They are the news if there are no others.
+// WithPaused adds the paused shares to the verdict on the assessed ones. They are the news if there are no others, or if
+// a verdict without a problem has counted their parts as shares.
 func (svc *Service) WithPaused(v control.Verdict, assessed, paused []health.Protection) control.Verdict {
 	for _, p := range paused {
 		v.Paused = append(v.Paused, svc.Protection(p))
 	}
-	if len(assessed) > 0 || len(paused) == 0 {
+	if len(assessed) == 0 && len(paused) > 0 {
+		v.Text = pausedText(paused, "all ", "replicated share")
 		return v
 	}
+	hasRunningPart := func(outer health.Protection) bool {
+		return slices.ContainsFunc(assessed, func(p health.Protection) bool { return slices.Contains(p.Node.Around(), outer.Node) })
+	}
+	partly := seq.Filter(paused, hasRunningPart)
+	if len(partly) == 0 || v.Level != "" {
+		return v
+	}
+	rest := "the rest is safe"
+	if v.Away {
+		rest = v.Text
+	}
+	v.Text = pausedText(partly, "", "share") + "; " + rest
+	v.Headline = ""
+	return v
+}
+
+// pausedText names one paused share, or counts several after a prefix.
+func pausedText(paused []health.Protection, prefix, noun string) string {
 	var age time.Duration
 	for _, p := range paused {
 		age = max(age, p.BestCopy().Age)
 	}
 	copied := " last copied " + quantity.Ago(age.Round(time.Second))
 	wholes := health.Wholes(paused)
-	v.Text = "all " + quantity.Count(int64(len(wholes)), "replicated share") + " are paused; they were" + copied
 	if len(wholes) == 1 {
-		v.Text = "share " + wholes[0].Name + " is paused; it was" + copied
+		return "share " + wholes[0].Name + " is paused; it was" + copied
 	}
-	return v
+	return prefix + quantity.Count(int64(len(wholes)), noun) + " are paused; they were" + copied
 }
