@@ -69,6 +69,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(time.Minute, "reports", n.alerts.Report),
 		n.periodic(time.Minute, "verification", n.services.Verify.StartDue), n.services.Verify.FollowInherited,
 		n.periodic(time.Minute, "patterns", n.services.Tasks.FollowPatterns),
+		n.periodic(time.Minute, "subvolumes", n.services.Tasks.FollowSubvolumes),
 		n.atOnceAndPeriodic(time.Minute, "guard", n.services.Guard.CatchUp),
 		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs), n.services.Space.ServeRecent, n.services.Space.ServeReliefs,
 		n.periodic(traffic.FlushInterval, "totals", n.services.Traffic.Flush), n.services.Progress.Run,

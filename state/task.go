@@ -85,6 +85,8 @@ type Task struct {
 	Replaces certs.ID `cbor:"55,keyasint,omitzero"`
 	// Scope says whether the parts of the share get tasks like this one.
 	Scope task.Scope `cbor:"313,keyasint,omitzero"`
+	// Exclusions are the parts that get none. It is empty for a task that is Alone.
+	Exclusions task.Exclusions `cbor:"330,keyasint,omitzero"`
 
 	// ReturnsIncrement allows a restore to build on a snapshot that its source still has.
 	ReturnsIncrement bool `cbor:"57,keyasint,omitzero"`

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -11,15 +12,21 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/commands/manifest"
 	"btrmesh/mesh/commands/snapshots"
+	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/text/say"
+	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Export returns the settings of this appliance as TOML, without secrets.
 func (a *API) Export(ctx context.Context, _ control.None) (string, error) {
 	if err := a.svc.Tasks.FollowPatterns(ctx); err != nil { // a share may just have been renamed
 		a.Log.Warn("paths of patterns not updated", "err", err)
+	}
+	if err := a.svc.Tasks.FollowSubvolumes(ctx); err != nil {
+		a.Log.Warn("excluded parts not updated", "err", err)
 	}
 	if err := a.svc.Policies.FollowRenames(ctx); err != nil {
 		a.Log.Warn("names in policies not updated", "err", err)
@@ -111,13 +118,16 @@ var holderActions = map[manifest.HolderAction]string{
 }
 
 func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) phrase.Text {
-	if len(c.Nested) > 0 {
-		return phrase.Sprintf("add; %s", nestedTasksText(c.Nested))
-	}
-	if c.Added {
-		return "add"
-	}
 	var parts []phrase.Text
+	if c.Added {
+		parts = append(parts, "add")
+	}
+	if c.Parts != nil {
+		parts = append(parts, describeSelection(*c.Parts)...)
+	}
+	if len(c.Nested) > 0 {
+		parts = append(parts, nestedTasksText(c.Nested))
+	}
 	if c.Edit != nil {
 		prunes := a.svc.View.History(account).PruningOf(func(task string) bool { return task == c.Name })
 		for _, f := range editFacts(*c.Edit, prunes) {
@@ -132,6 +142,21 @@ func (a *API) describeAppliedTask(c manifest.TaskChange, account loss.Account) p
 		parts = append(parts, "disable")
 	}
 	return phrase.Join(parts, "; ")
+}
+
+// describeSelection lists what changes when a task includes other parts.
+func describeSelection(c tasks.PartsChange) (list []phrase.Text) {
+	if isRecursive := c.New.Scope != task.Alone; isRecursive != (c.Old.Scope != task.Alone) {
+		list = append(list, phrase.Sprintf("recursive %t → %t", !isRecursive, isRecursive))
+	}
+	excluded := func(t state.Task) string { return cmp.Or(strings.Join(t.Exclusions.Paths(), ", "), "nothing") }
+	if excluded(c.Old) != excluded(c.New) {
+		list = append(list, phrase.Sprintf("exclude %s → %s", excluded(c.Old), excluded(c.New)))
+	}
+	if len(c.Archived) > 0 {
+		list = append(list, phrase.Sprintf("archive %s", strings.Join(c.Archived, ", ")))
+	}
+	return list
 }
 
 func (a *API) describeAppliedPolicy(c manifest.PolicyChange, account loss.Account) string {

@@ -38,6 +38,9 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		if err := a.svc.Tasks.ResumeSupersededNow(ctx); err != nil {
 			return err
 		}
+		if err := a.svc.Tasks.FollowSubvolumes(ctx); err != nil { // the runs matter more
+			a.Log.Warn("subvolumes not followed", "err", err)
+		}
 	}
 	planned, err := a.applyPolicies(ctx, scope, place, req.DryRun)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/warning"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Tasks lists the tasks of this appliance.
@@ -129,7 +130,7 @@ func (a *API) EnableTask(ctx context.Context, req control.TaskRequest) (control.
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	if t.Policy != "" && !req.DryRun { // the policy has reported the missing copy
+	if (t.Policy != "" || t.Phase == task.Archived) && !req.DryRun { // the last reconciliation has reported the missing copy
 		if err := a.svc.Policies.Reconcile(ctx); err != nil {
 			a.Log.Warn("policies not applied", "err", err)
 		}
@@ -194,6 +195,11 @@ func (a *API) ArchiveTask(ctx context.Context, req control.TaskRequest) (control
 	change, err := a.svc.Tasks.Archive(ctx, t.Name, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err
+	}
+	if t.Policy == "" && !req.DryRun { // the tasks around it may now exclude its share
+		if err := a.svc.Policies.Reconcile(ctx); err != nil {
+			a.Log.Warn("policies not applied", "err", err)
+		}
 	}
 	return a.showChange(change, req.Would("archive task %s", t.Name)), nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -123,9 +124,9 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 			added.Shortens, added.Task.KeepTarget))
 	}
 	if req.DryRun {
-		would := a.previewTask(added, ends)
-		if bringsParts(req, ends) {
-			would.Facts = append(would.Facts, control.Fact{Name: "nested", Text: nestedTasksText(ends.Share.Nested)})
+		would, err := a.previewWithParts(ctx, req, added, ends)
+		if err != nil {
+			return control.TaskChange{}, err
 		}
 		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), nil
 	}
@@ -148,7 +149,7 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 }
 
 func nestedTasksText(nested []string) phrase.Text {
-	return phrase.Sprintf("each nested subvolume without a task gets one like it, and adds to the size: %s", btrfs.Some(nested))
+	return phrase.Sprintf("a task like it for each of %s", btrfs.Some(nested))
 }
 
 // foreignBase names another tool's snapshot that serves as the first parent, if any.
@@ -159,7 +160,44 @@ func foreignBase(added tasks.Added) string {
 	return added.First.Base
 }
 
-// previewTask returns the plan of a dry run.
+// previewWithParts returns the plan of a dry run, whose sizes include the parts that get a task. It omits a size that it cannot
+// complete.
+func (a *API) previewWithParts(ctx context.Context, req control.AddTask, added tasks.Added, ends tasks.Ends) (*control.Plan, error) {
+	if !bringsParts(req, ends) {
+		return a.previewTask(added, ends), nil
+	}
+	byTask, err := a.svc.Policies.NewParts(ctx, added.Task)
+	if err != nil {
+		return nil, err
+	}
+	parts := byTask[added.Task.Name]
+	var paths []string
+	for _, part := range parts {
+		paths = append(paths, strings.TrimPrefix(part.Name, ends.Share.Name+"/"))
+		if min(ends.Share.Referenced, part.Referenced) < 0 {
+			ends.Share.Referenced = -1
+		} else {
+			ends.Share.Referenced += part.Referenced
+		}
+	}
+	isComplete := true
+	if !req.LocalOnly {
+		var bytes int64
+		bytes, isComplete = a.svc.Tasks.EstimateParts(ctx, added.Task, parts)
+		isComplete = isComplete && (added.First.Bytes > 0 || added.First.Kind == state.Incremental)
+		added.First.Bytes += bytes
+	}
+	would := a.previewTask(added, ends)
+	if !isComplete {
+		would.Task.EstimateBytes = nil
+	}
+	if len(paths) > 0 {
+		would.Facts = append(would.Facts, control.Fact{Name: "nested", Text: nestedTasksText(paths)})
+	}
+	return would, nil
+}
+
+// previewTask returns the plan for one task.
 func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
 	t := added.Task
 	first := added.First

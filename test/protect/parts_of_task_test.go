@@ -159,6 +159,42 @@ func TestApply_IncludesPartsAsExported(t *testing.T) {
 		wantExport(2, 1)
 		_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-nas-b"})
 		a.Check(err)
-		wantExport(2, 2)
+		wantExport(2, 1)
+	})
+}
+
+func TestTaskAdd_PreviewCountsTheParts(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+		a.Write("photos/raw", map[string]string{"large": meshtest.Blob(1, 2<<20)})
+		a.NewShare("photos/raw/deep", map[string]string{"large": meshtest.Blob(2, 2<<20)})
+		a.NewShare("photos/sent", map[string]string{"large": meshtest.Blob(3, 2<<20)})
+		a.Add("photos/sent", b, 600)
+		req := control.AddTask{Share: "photos", To: b.Name, DryRun: true}
+		plan := addWithParts(a, req).Plan
+		if got := *plan.Task.EstimateBytes; got < 4<<20 || got >= 5<<20 {
+			a.T.Errorf("the estimate is %d bytes, want about 4 MiB", got)
+		}
+		if said := fmt.Sprint(plan.Facts); !strings.Contains(said, "raw/deep") || strings.Contains(said, "sent") {
+			a.T.Errorf("the preview names the wrong parts: %s", said)
+		}
+		meshtest.Allow(a.T, b, control.AllowPool{QuotaBytes: 3 << 20})
+		if addWithParts(a, req).Plan.Refused == nil {
+			a.T.Error("the preview does not say that the parts exceed the quota")
+		}
+	})
+}
+
+func TestStatus_PausedShareIsNotSafeBecauseItsPartIs(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+		addWithParts(a, control.AddTask{Share: "photos", To: b.Name})
+		a.WantSynced()
+		meshtest.DisableTask(a, "photos-nas-b")
+		_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: "photos-raw-nas-b"})
+		a.Check(err)
+		a.Cluster.Advance(11 * time.Minute)
+		v := a.Overview().Verdict
+		if headline := cmp.Or(v.Headline, v.Text); !strings.HasPrefix(headline, "share photos is paused; it was last copied ") {
+			a.T.Errorf("the headline is %q", headline)
+		}
 	})
 }

@@ -139,6 +139,39 @@ func TestTop_MovesToAStandInAndBack(t *testing.T) {
 }
 
 //test:full
+func TestTop_WorkAfterAHandoverIsReportedAndKept(t *testing.T) {
+	t.Parallel()
+	a, b, _ := lab.TwoPaired(t)
+	a.InPool(topFiles)
+	a.Must("pool", "allow", "tank", "nas-b")
+	a.Must("protect")
+	a.Must("sync")
+	a.Must("handover", "--all", "--to", "nas-b")
+	t.Log(a.Must("status"))
+	a.InPool("echo late > late.txt")
+	t.Log(a.Must("status"))
+	t.Log(b.Must("failover", "--all", "--from", "nas-a", "--yes"))
+	t.Log(a.Must("status"))
+	t.Log(b.Must("status"))
+	b.Must("handover", "--all", "--to", "nas-a")
+	t.Log(a.Must("failback", "--all", "--from", "nas-b", "--yes"))
+	t.Log(a.Must("status"))
+	t.Log(a.Must("snapshot", "list", "_top"))
+}
+
+//test:full
+func TestTop_FilesBesideASwapFileAreReported(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	a.InPool("touch swap.img; chattr +C swap.img; chmod 600 swap.img; head -c 1M /dev/zero > swap.img; mkswap swap.img; swapon swap.img")
+	t.Cleanup(func() { a.InPool("swapoff swap.img") })
+	a.InPool("echo note > note.txt; mkdir music; echo song > music/one")
+	t.Log(a.Must("protect"))
+	t.Log(a.Must("sync"))
+	t.Log(a.Must("status"))
+}
+
+//test:full
 func TestTop_ConversionOfAFolderIsNoLoss(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -173,9 +206,18 @@ func TestPolicy_CopiesReadOnlyArchives(t *testing.T) {
 	if list := a.Must("share", "list"); !strings.Contains(list, "archive") || strings.Contains(list, "yesterday") {
 		t.Errorf("the shares are:\n%s", list)
 	}
-	a.ReplaceDisk()
-	a.Must("recover", "--yes")
-	a.InPool("grep old archive/file; grep old photos/2019/file; grep old imported/gone/file")
+	for range 2 {
+		a.ReplaceDisk()
+		a.Must("recover", "--yes")
+		a.InPool(`for s in archive photos/2019 imported/gone; do grep old $s/file; btrfs property get -ts $s ro | grep true; done
+			date +%N > photos/new`)
+		wantAllSafe(a)
+		for _, share := range []string{"archive", "photos/2019"} {
+			if history := a.Must("task", "history", share); strings.Count(history, "full") != 1 {
+				t.Errorf("not only the first run is full:\n%s", history)
+			}
+		}
+	}
 }
 
 //test:full

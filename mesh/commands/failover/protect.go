@@ -129,12 +129,13 @@ func (t *takingOver) protect(ctx context.Context, r inventory.Replica, change *r
 	return back, nil
 }
 
-// isExcluded reports whether the policy that sends the share of root to the source leaves out one of its parts.
+// isExcluded reports whether the task or policy that sends the share of root to the source leaves out one of its parts.
 func (t *takingOver) isExcluded(root inventory.Replica, part tasks.Ends) (bool, error) {
 	i := slices.IndexFunc(t.table.Tasks, func(own state.Task) bool {
 		// After the loss of a disk, the task is bound to the returned share only after its parts have their tasks.
 		willResume := own.Pool == root.ID.Pool && t.table.Of(own).ID == root.NewestEntry().ShareID()
-		return own.Policy != "" && own.Phase != task.Archived && own.Target == t.req.Source.ID && willResume
+		mayExclude := own.Policy != "" || own.Exclusions != ""
+		return mayExclude && own.Phase != task.Archived && own.Target == t.req.Source.ID && willResume
 	})
 	outer, found, err := t.taskTo(tasks.Ends{Origin: root.Promoted.UUID}, t.req.Source.ID)
 	if err != nil || (!found && i < 0) {

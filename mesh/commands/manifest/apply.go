@@ -119,7 +119,7 @@ func (svc *Service) Export(ctx context.Context, options []Option) (string, error
 		isUsed := func(t state.Task) bool { return t.Place() == p.ID && t.Phase != task.Archived }
 		return slices.ContainsFunc(policies, isNamed) || slices.ContainsFunc(u.Tasks, isUsed)
 	})
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks) // an archived one can exclude a part
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks) // an archived one can lead those inside it
 	if err != nil {
 		return "", fmt.Errorf("read tasks: %w", err)
 	}
@@ -152,6 +152,11 @@ func (svc *Service) Apply(ctx context.Context, m Manifest, names Names, dry bool
 			}
 		}
 		changes = append(changes, s.change)
+	}
+	if !dry && slices.ContainsFunc(p.steps, step.changesParts) {
+		if err := svc.Policies.Reconcile(ctx); err != nil {
+			return Result{}, &PartialError{Done: len(changes), Err: err}
+		}
 	}
 	if dry {
 		if p.placed, err = p.wouldPlace(ctx); err != nil {

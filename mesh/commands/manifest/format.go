@@ -83,9 +83,6 @@ func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 		isOwners := t.Policy == "" && t.RelayedWith == "" && !implied[t.Name]
 		if isOwners && !t.Unconfirmed && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
 			d.task(t, nameOf)
-			if lifecycle.KindOf(t) != lifecycle.Relay && !includesAllParts(t, stored.Tasks) {
-				put(d, "recursive", false)
-			}
 		}
 	}
 	for _, forAll := range []bool{false, true} { // a new grant to one member would inherit from the one for all
@@ -114,20 +111,11 @@ func Format(stored Stored, nameOf func(certs.ID) string) (string, error) {
 	return strings.TrimPrefix(directives+d.String(), "\n"), d.err
 }
 
-// includesAllParts reports whether t brings the tasks of its parts, and the owner has left no part out by archiving its task.
-func includesAllParts(t state.Task, all []state.Task) bool {
-	isSent := map[string]bool{}
-	for _, part := range sharetree.TasksInside(t, all) {
-		isSent[part.Share] = isSent[part.Share] || part.Phase != task.Archived
-	}
-	return t.Scope != task.Alone && !slices.Contains(slices.Collect(maps.Values(isSent)), false)
-}
-
 // impliedTasks returns the names of the tasks that the table of another one brings back.
 func impliedTasks(all []state.Task) map[string]bool {
 	implied := map[string]bool{}
 	for _, t := range all {
-		if t.Phase == task.Archived || !includesAllParts(t, all) {
+		if t.Phase == task.Archived {
 			continue
 		}
 		for _, part := range sharetree.PartsFollowing(t, all) {
@@ -223,6 +211,12 @@ func (d *document) task(t state.Task, nameOf func(certs.ID) string) {
 	} else {
 		put(d, "to", nameOf(t.Target))
 		put(d, "pool", t.TargetPool)
+	}
+	if lifecycle.KindOf(t) != lifecycle.Relay {
+		put(d, "recursive", t.Scope != task.Alone)
+	}
+	if t.Scope != task.Alone {
+		put(d, "exclude", append([]string{}, t.Exclusions.Paths()...))
 	}
 	put(d, "enabled", t.Enabled)
 	d.settings(t.Settings)

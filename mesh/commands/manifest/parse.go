@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/textfile"
 	"btrmesh/mesh/commands/policy"
 	"btrmesh/mesh/commands/pooladmin"
+	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/input"
 	"btrmesh/mesh/core/setting"
 	"btrmesh/state/task"
@@ -65,7 +66,7 @@ type Task struct {
 	Name, Share, To, Pool string
 	LocalOnly             bool
 	Enabled               *bool // nil if not given
-	Recursive             *bool // likewise; it applies only to a new task
+	Parts                 tasks.Parts
 	Set                   task.Patch
 }
 
@@ -244,7 +245,9 @@ func (t *Task) set(f field) (err error) {
 	case "local-only":
 		t.LocalOnly, err = f.boolean()
 	case "recursive":
-		t.Recursive, err = f.optionalBoolean()
+		t.Parts.Recursive, err = f.optionalBoolean()
+	case "exclude":
+		t.Parts.Exclude = append([]string{}, f.values...)
 	default:
 		err = f.setting(&t.Set, &t.Enabled)
 	}

@@ -43,6 +43,7 @@ type planner struct {
 
 	preview  *policy.Preview
 	existing existingTasks
+	hasTable map[string]bool // by the name of an existing task
 	batch    *tasks.Batch
 	answers  map[certs.ID]bool // by target; see reachable
 
@@ -88,10 +89,8 @@ func (p *planner) plan(ctx context.Context, m Manifest) error {
 			return err
 		}
 	}
-	for _, t := range m.Tasks {
-		if err := p.add(t.Line, func() (step, error) { return p.planTask(ctx, t) }); err != nil {
-			return err
-		}
+	if err := p.planTasks(ctx, m.Tasks); err != nil {
+		return err
 	}
 	for _, place := range m.Places { // they may keep a history that a policy gives up
 		if err := p.add(place.Line, func() (step, error) { return p.planPlace(ctx, place) }); err != nil {

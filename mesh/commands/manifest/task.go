@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/commands/snapshots"
@@ -17,10 +18,11 @@ import (
 type TaskChange struct {
 	Name    string
 	Added   bool
-	New     state.Task    // zero unless Added
-	Nested  []string      // the subvolumes that New includes
-	Edit    *tasks.Edited // nil unless settings change
-	Enabled *bool         // nil unless the task is switched on or off
+	New     state.Task         // zero unless Added
+	Nested  []string           // the paths of the parts that get a task
+	Parts   *tasks.PartsChange // nil unless it includes other parts
+	Edit    *tasks.Edited      // nil unless settings change
+	Enabled *bool              // nil unless the task is switched on or off
 }
 
 // existingTasks finds stored tasks by their share.
@@ -47,16 +49,88 @@ func (e existingTasks) candidates(share string, origin btrfs.UUID) []state.Task 
 	return found
 }
 
-// planTask adds the task that a table describes, or edits the one with the same share and target.
-func (p *planner) planTask(ctx context.Context, t Task) (step, error) {
-	ends, unresolved := p.names.Ends(ctx, t.Share, t.To, t.Pool, t.LocalOnly) // an existing task may have lost its share or target
-	for _, old := range p.existing.candidates(t.Share, ends.Origin) {
-		if p.describes(t, ends, old) {
-			return p.planTaskEdit(ctx, t, old)
+// resolvedTask is a [[task]] table with the objects that it names.
+type resolvedTask struct {
+	Task
+	ends       tasks.Ends
+	unresolved error       // an existing task may have lost its share or target
+	old        *state.Task // with the same share and target, or nil
+}
+
+// planTasks resolves all tables first, because one may concern the task of a part that a later one describes.
+func (p *planner) planTasks(ctx context.Context, tables []Task) error {
+	p.hasTable = map[string]bool{}
+	resolved := make([]resolvedTask, len(tables))
+	for i, t := range tables {
+		r := resolvedTask{Task: t}
+		r.ends, r.unresolved = p.names.Ends(ctx, t.Share, t.To, t.Pool, t.LocalOnly)
+		for _, old := range p.existing.candidates(t.Share, r.ends.Origin) {
+			if p.describes(t, r.ends, old) {
+				r.old = &old
+				p.hasTable[old.Name] = true
+				break
+			}
+		}
+		resolved[i] = r
+	}
+	for _, r := range resolved {
+		if err := p.add(r.Line, func() (step, error) { return p.planTask(ctx, r) }); err != nil {
+			return err
 		}
 	}
-	if unresolved != nil {
-		return step{}, unresolved
+	return p.findNewParts(ctx)
+}
+
+// findNewParts sets Nested in the planned changes of tasks.
+func (p *planner) findNewParts(ctx context.Context) error {
+	var planned []state.Task
+	for _, s := range p.steps {
+		planned = append(planned, s.change.Task.changed()...)
+	}
+	if !slices.ContainsFunc(planned, func(t state.Task) bool { return t.Scope != task.Alone }) {
+		return nil
+	}
+	parts, err := p.Policies.NewParts(ctx, planned...)
+	if err != nil {
+		return err
+	}
+	for _, s := range p.steps {
+		changed := s.change.Task.changed()
+		for _, t := range changed {
+			for _, part := range parts[t.Name] {
+				s.change.Task.Nested = append(s.change.Task.Nested, strings.TrimPrefix(part.Name, changed[0].Share+"/"))
+			}
+		}
+	}
+	return nil
+}
+
+// changed returns the tasks that c adds or gives other parts, the outermost first. c may be nil.
+func (c *TaskChange) changed() []state.Task {
+	switch {
+	case c != nil && c.Added:
+		return []state.Task{c.New}
+	case c != nil && c.Parts != nil:
+		return append([]state.Task{c.Parts.New}, c.Parts.Followers...)
+	}
+	return nil
+}
+
+// changesParts reports whether s adds the tasks of parts, or leaves some out.
+func (s step) changesParts() bool {
+	c := s.change.Task
+	return c != nil && (len(c.Nested) > 0 || c.New.Exclusions != "" || c.Parts != nil)
+}
+
+// planTask adds the task that a table describes, or edits the existing one.
+func (p *planner) planTask(ctx context.Context, r resolvedTask) (step, error) {
+	t := r.Task
+	ends := r.ends
+	if r.old != nil {
+		return p.planTaskEdit(ctx, t, *r.old)
+	}
+	if r.unresolved != nil {
+		return step{}, r.unresolved
 	}
 	ends.Offline = !t.LocalOnly && ends.Target.ID != p.Me && !p.reachable(ctx, ends.Target)
 	ends.Batch = p.batch
@@ -65,17 +139,17 @@ func (p *planner) planTask(ctx context.Context, t Task) (step, error) {
 	}
 	req := tasks.Request{
 		Name: t.Name, Pool: t.Pool, LocalOnly: t.LocalOnly, Settings: t.Set.Apply(task.Settings{}), NoVerify: t.Set.DisablesVerify(),
-		Recursive: t.Recursive == nil || *t.Recursive,
+		Recursive: t.Parts.Recursive == nil || *t.Parts.Recursive, Exclude: t.Parts.Exclude,
 	}
 	would, err := p.Tasks.Add(ctx, req, ends, true)
 	if err != nil {
 		return step{}, err
 	}
 	added := would.Task
-	change := TaskChange{Name: added.Name, Added: true, New: added}
-	if added.Scope == task.WithParts {
-		change.Nested = ends.Share.Nested
+	if err := t.Parts.Check(added); err != nil {
+		return step{}, err
 	}
+	change := TaskChange{Name: added.Name, Added: true, New: added}
 	return step{
 		claims: []claim{
 			{kind: "task", name: added.Name},
@@ -121,9 +195,17 @@ func (p *planner) planTaskEdit(ctx context.Context, t Task, old state.Task) (ste
 			return step{}, err
 		}
 	}
+	claims := []claim{{kind: "task", name: old.Name}}
+	if would.Parts != nil {
+		for _, name := range would.Parts.Archived {
+			if p.hasTable[name] {
+				claims = append(claims, claim{kind: "task", name: name})
+			}
+		}
+	}
 	return step{
-		claims: []claim{{kind: "task", name: old.Name}}, edits: edits,
-		unchanged: would.Edit == nil && would.Enabled == nil, change: Change{Task: &would},
+		claims: claims, edits: edits,
+		unchanged: would.Edit == nil && would.Enabled == nil && would.Parts == nil, change: Change{Task: &would},
 		execute: func() error {
 			_, err := p.editTask(ctx, t, old, false)
 			return err
@@ -143,6 +225,9 @@ func (p *planner) editTask(ctx context.Context, t Task, old state.Task, dry bool
 		}
 	}
 	var err error
+	if change.Parts, err = p.Tasks.SelectParts(old.Name, t.Parts, p.hasTable, dry); err != nil {
+		return TaskChange{}, err
+	}
 	switch {
 	case t.Enabled == nil || *t.Enabled == old.Enabled:
 		return change, nil

@@ -57,7 +57,7 @@ func (svc *Service) Unwanted() []placement.Skipped {
 // publish makes the result of a reconciliation known to status and to other members.
 func (svc *Service) publish(r records, result placement.Result) {
 	skipped := unwanted(r, result)
-	intent := inventory.Intent{Goals: svc.goals(result)}
+	intent := inventory.Intent{Goals: svc.goals(result), Skipped: result.LeftOut}
 	for _, s := range skipped {
 		// A copy at the top of a pool is no part of a share, and health must notice if it displaces one.
 		isCopyAtTop := s.Reason.IsByProduct() && s.Reason != placement.Transient && s.Share.Parent.IsZero()

@@ -82,8 +82,12 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		}
 		return nil
 	})
+	o.Exclusions = map[string]task.Exclusions{}
 	for _, t := range r.tasks {
-		if t.LocalOnly {
+		if t.Exclusions != "" {
+			o.Exclusions[t.Name] = t.Exclusions
+		}
+		if t.LocalOnly && t.Phase != task.Archived {
 			o.Local = append(o.Local, placement.Task{Name: t.Name, Share: t.ShareUUID, Phase: lifecycle.PhaseOf(t), Scope: t.Scope})
 		}
 	}

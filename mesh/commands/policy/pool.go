@@ -198,9 +198,6 @@ func (c poolContents) describeShares(inv *inventory.Inventory, places []pools.Vi
 		share.HasKeys = s.hasKeys
 		share.IsState = s.isState
 		share.HasOwnFiles = s.hasOwnFiles
-		for _, t := range seq.Filter(h.archived[s.UUID], func(t state.Task) bool { return t.Policy == "" }) {
-			share.ArchivedFor = append(share.ArchivedFor, t.Place())
-		}
 		share.ByProduct = h.byProduct(s)
 		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/internal/seq"
@@ -121,9 +122,10 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 		if err != nil {
 			return err
 		}
+		scope, exclusions := r.partsFor(c, o)
 		return svc.Tasks.Place(ctx, batch, tasks.Placement{
 			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
-			Settings: settings, Scope: r.scopeFor(c),
+			Settings: settings, Scope: scope, Exclusions: exclusions,
 			Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})
 	case placement.Archive:
@@ -136,16 +138,17 @@ func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, 
 	return fmt.Errorf("unknown action %d", c.Action)
 }
 
-// scopeFor returns the scope of the task that c adds. The replacement of a drained task has the same.
-func (r records) scopeFor(c placement.Change) task.Scope {
+// partsFor returns the scope and exclusions of the task that c adds. The replacement of a drained task has the same.
+func (r records) partsFor(c placement.Change, o *observation) (task.Scope, task.Exclusions) {
 	i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like })
-	switch {
-	case i < 0:
-		return task.Alone
-	case c.Task.Replaces.IsZero():
-		return task.AsPart
+	if i < 0 {
+		return task.Alone, ""
 	}
-	return r.tasks[i].Scope
+	like := r.tasks[i]
+	if c.Task.Replaces.IsZero() {
+		return task.AsPart, like.Exclusions.Inside(strings.TrimPrefix(o.shares[c.Task.Share].Name, like.Share+"/"))
+	}
+	return like.Scope, like.Exclusions
 }
 
 // settingsFor returns the settings of the task that c adds.

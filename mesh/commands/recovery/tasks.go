@@ -50,6 +50,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			t.Settings = recoveredSettings(old.Settings)
 			t.Policy = old.Policy
 			t.Scope = old.Scope
+			t.Exclusions = task.Excluding(old.Excludes)
 			t.ShareUUID = best.Copy.Share
 			shares.SetLineage(&t, cmp.Or(at, best).Lineage)
 			t.Recovering = true

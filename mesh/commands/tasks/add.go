@@ -36,7 +36,8 @@ type Request struct {
 	Settings  task.Settings // zero fields take the defaults of the Ends
 	NoVerify  bool
 	LocalOnly bool
-	Recursive bool // the parts of the share get followers
+	Recursive bool     // the parts of the share get followers
+	Exclude   []string // except these; see Parts
 }
 
 func (r Request) scope(of Ends) task.Scope {
@@ -193,6 +194,9 @@ func (svc *Service) storeTask(nt newTask, of Ends, dry bool) (newTask, error) {
 		if err := tx.PutTask(nt.Task); err != nil {
 			return err
 		}
+		if err := setExcluded(tx, all, nt.Task, false); err != nil {
+			return err
+		}
 		return svc.requestEnclosingRuns(tx, all, nt.Task)
 	})
 	if err != nil {
@@ -281,7 +285,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
 		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin,
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
-		ReceivedFrom: of.From, RelaysParts: !of.From.IsZero(), Scope: req.scope(of),
+		ReceivedFrom: of.From, RelaysParts: !of.From.IsZero(), Scope: req.scope(of), Exclusions: task.Excluding(req.Exclude),
 		Enabled: true, Created: svc.Now(), Progress: state.Progress{NextRun: 1}, LocalDays: true,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req, of); err != nil {

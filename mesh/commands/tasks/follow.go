@@ -138,6 +138,9 @@ func (svc *Service) adoptFollower(ctx context.Context, follower state.Task, nt n
 	change, err := svc.instruct(follower.Name, dry, func(tx *state.Tx, t *state.Task) (bool, error) {
 		t.Settings = nt.Task.Settings
 		t.Scope = nt.Task.Scope
+		if t.Scope == task.Alone {
+			t.Exclusions = ""
+		}
 		t.KeepTarget = cmp.Or(nt.given.Settings.KeepTarget, follower.KeepTarget) // the default must not prune its history
 		t.RunRequested = svc.Now()
 		_, err := svc.command(tx, t, lifecycle.Enable)

@@ -27,10 +27,11 @@ type Placement struct {
 	Settings   effective.Settings
 
 	// See state.Task.
-	Policy   string
-	Set      btrfs.UUID
-	Replaces certs.ID
-	Scope    task.Scope
+	Policy     string
+	Set        btrfs.UUID
+	Replaces   certs.ID
+	Scope      task.Scope
+	Exclusions task.Exclusions
 }
 
 // Place adds the task for a placement, or revives an archived one for the same copy.
@@ -42,7 +43,7 @@ func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error 
 		return fmt.Errorf("read tasks: %w", err)
 	}
 	for _, t := range all {
-		if t.Phase != task.Archived || lifecycle.KindOf(t) != lifecycle.Replicate || t.Target != p.Target || t.TargetPool != p.TargetPool {
+		if t.Phase != task.Archived || !lifecycle.KindOf(t).OfShare() || t.Target != p.Target || t.TargetPool != p.TargetPool {
 			continue
 		}
 		isSame, err := state.Read(svc.Store, func(tx *state.Tx) (bool, error) { return p.continues(tx, t) })
@@ -84,6 +85,7 @@ func (p Placement) adopt(t *state.Task) {
 	t.Set = p.Set
 	t.Replaces = p.Replaces
 	t.Scope = p.Scope
+	t.Exclusions = p.Exclusions
 	impose(t, p.Settings, earlier)
 }
 

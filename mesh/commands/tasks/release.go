@@ -36,7 +36,7 @@ func (svc *Service) Release(ctx context.Context, t state.Task, dry bool) (Releas
 	if err != nil {
 		return Released{}, err
 	}
-	change, err := svc.setEnabled(ctx, t.Name, dry, lifecycle.Disable)
+	change, err := svc.setEnabled(ctx, t.Name, dry, lifecycle.Disable, false)
 	if err != nil {
 		return Released{}, err
 	}

@@ -239,7 +239,7 @@ func (svc *Service) Enable(ctx context.Context, name string, dry bool) (Change, 
 			return Change{}, err
 		}
 	}
-	return svc.setEnabled(ctx, name, dry, lifecycle.Enable)
+	return svc.setEnabled(ctx, name, dry, lifecycle.Enable, false)
 }
 
 // claimPool claims the pool of an archived task, which a purge may have given up. Once the task is active
@@ -258,7 +258,7 @@ func (svc *Service) claimPool(ctx context.Context, t state.Task) error {
 // Disable disables a task. The scheduler then pauses its transfer.
 func (svc *Service) Disable(ctx context.Context, name string, dry bool) (Change, error) {
 	live, isLive := svc.Runs.Get(runs.Key{Side: state.Send, Task: name})
-	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Disable)
+	change, err := svc.setEnabled(ctx, name, dry, lifecycle.Disable, false)
 	if err != nil {
 		return Change{}, err
 	}
@@ -269,14 +269,25 @@ func (svc *Service) Disable(ctx context.Context, name string, dry bool) (Change,
 	return change, nil
 }
 
-func (svc *Service) setEnabled(ctx context.Context, name string, dry bool, cmd lifecycle.Event) (Change, error) {
+// setEnabled applies a command to a task and its followers. If that archives it or brings it back, isExcluded says whether the
+// tasks around it leave out its share from now on.
+func (svc *Service) setEnabled(ctx context.Context, name string, dry bool, cmd lifecycle.Event, isExcluded bool) (Change, error) {
 	change, err := svc.instruct(name, dry, func(tx *state.Tx, t *state.Task) (bool, error) {
 		if cmd == lifecycle.Enable && t.Phase == task.Archived {
 			if err := svc.checkNotReplaced(tx, *t); err != nil {
 				return false, err
 			}
 		}
-		return svc.command(tx, t, cmd)
+		wasArchived := t.Phase == task.Archived
+		unchanged, err := svc.command(tx, t, cmd)
+		if err != nil || wasArchived == (t.Phase == task.Archived) {
+			return unchanged, err
+		}
+		all, err := tx.Tasks()
+		if err != nil {
+			return false, fmt.Errorf("read tasks: %w", err)
+		}
+		return false, setExcluded(tx, all, *t, isExcluded)
 	})
 	if err != nil || dry {
 		return change, err
@@ -306,19 +317,24 @@ func (svc *Service) noteDeletion(ctx context.Context, t state.Task) error {
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}
-	view := svc.Pools.Of(t.Pool, t.PoolName)
 	isWanted := slices.ContainsFunc(shares.TasksOf(all, t.ShareUUID), func(other state.Task) bool { return other.Enabled })
-	if isWanted || !lifecycle.KindOf(t).OfShare() || !view.IsOpen() {
+	if isWanted || !svc.isGone(ctx, t) {
 		return nil
+	}
+	return svc.note(t.Name, shares.Delete)
+}
+
+// isGone reports whether t is the task of a share that its pool no longer has. A pool that cannot be read proves no deletion.
+func (svc *Service) isGone(ctx context.Context, t state.Task) bool {
+	view := svc.Pools.Of(t.Pool, t.PoolName)
+	if !lifecycle.KindOf(t).OfShare() || !view.IsOpen() {
+		return false
 	}
 	pool, leave, err := svc.Pools.Look(ctx, view)
 	if err != nil {
-		return nil // a pool that cannot be read proves no deletion
+		return false
 	}
 	defer leave()
 	found, err := svc.Catalog.In(pool).Find(ctx, t)
-	if shares.IsGone(err) || !found.Relation.Continues() {
-		return svc.note(t.Name, shares.Delete)
-	}
-	return nil
+	return shares.IsGone(err) || !found.Relation.Continues()
 }

@@ -23,9 +23,13 @@ import (
 	"btrmesh/state/task"
 )
 
-// Archive stops a task with its followers, and hides them.
+// Archive stops a task with its followers, and hides them. The tasks around it then exclude its share, unless that is gone.
 func (svc *Service) Archive(ctx context.Context, name string, dry bool) (Change, error) {
-	return svc.setEnabled(ctx, name, dry, lifecycle.Archive)
+	t, err := svc.read(name)
+	if err != nil {
+		return Change{}, err
+	}
+	return svc.setEnabled(ctx, name, dry, lifecycle.Archive, !svc.isGone(ctx, t))
 }
 
 // ArchiveAlone archives a task whose copy has become needless. Those of its followers may still be needed.

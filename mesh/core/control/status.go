@@ -110,7 +110,7 @@ type Verdict struct {
 	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica or of a file
 	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks
 
-	// LeftOut lists the entries of WithoutTask that the policies omit on purpose.
+	// LeftOut lists the entries of WithoutTask that policies or tasks omit on purpose.
 	LeftOut []string `json:"left_out,omitempty"`
 
 	// Paused lists the shares that have a copy, and whose tasks are all disabled. They do not count in Text while there are others.

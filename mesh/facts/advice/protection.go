@@ -138,6 +138,14 @@ func (a Adviser) complete(p health.Protection) hint.Hint {
 		return hint.TaskRun.For(outer.Name)
 	}
 	name := p.Name + "/" + missing[0]
+	add := a.addTaskLike(outer, name)
+	source, _ := p.Node.Tree().Member(p.Share.Appliance)
+	for _, t := range source.Tasks {
+		isOwners := t.Phase == task.Archived && t.ShareExists && t.Policy == ""
+		if isOwners && t.Pool == outer.Pool && t.ShareName == name && t.Target == outer.Target && t.TargetPool == outer.TargetPool {
+			add = hint.TaskEnable.For(t.Name)
+		}
+	}
 	for _, part := range sharetree.Select(p.Node.WithParts(), name) {
 		for _, t := range part.TasksTo(outer.Target) {
 			switch {
@@ -149,7 +157,7 @@ func (a Adviser) complete(p health.Protection) hint.Hint {
 			}
 		}
 	}
-	return a.addTaskLike(outer, name)
+	return add
 }
 
 // BeforeAlarm returns the step that rolls back some shares on the appliance of s, given their addresses. If s was handed over,

@@ -163,7 +163,7 @@ func (svc *Service) Task(t state.Task) Task {
 	entry := Task{
 		Name: t.Name, Kind: lifecycle.KindOf(t), Phase: lifecycle.PhaseOf(t), Settings: t.Settings, Policy: t.Policy, OfPlace: t.OfPlace,
 		Share: ShareID{svc.Me, t.ShareUUID}, ShareName: t.Share, Pool: t.Pool, PoolName: t.PoolName,
-		Scope:  t.Scope,
+		Scope: t.Scope, Excludes: t.Exclusions.Paths(),
 		Target: t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()), InodeFlags: btrfs.InodeFlags(t.InodeFlags),
 		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0,
 	}

@@ -101,7 +101,7 @@ func (svc *Service) SetIntent(intent Intent) {
 	svc.intent = intent
 }
 
-// IsExcluded reports whether the policies leave out a local share on purpose.
+// IsExcluded reports whether the policies or the tasks around it leave out a local share on purpose.
 func (svc *Service) IsExcluded(share btrfs.UUID) bool {
 	return slices.Contains(svc.currentIntent().Skipped, share)
 }

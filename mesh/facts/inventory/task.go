@@ -75,7 +75,8 @@ type Task struct {
 
 	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had; a member before 2.0.0 warns of them
 
-	Scope task.Scope `json:"scope,omitempty"`
+	Scope    task.Scope `json:"scope,omitempty"`
+	Excludes []string   `json:"excludes,omitempty"` // the paths of the parts that it leaves out
 
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"btrmesh/btrfs"
@@ -33,6 +34,35 @@ func (r *reconciler) includeParts() {
 	}
 }
 
+// findLeftOut sets LeftOut. It needs the tasks to add.
+func (r *reconciler) findLeftOut() {
+	if len(r.Exclusions) == 0 {
+		return
+	}
+	isWanted := map[btrfs.UUID]bool{} // by a policy
+	for _, g := range r.Goals {
+		isWanted[g.Share.UUID] = true
+	}
+	isLeftOut := map[btrfs.UUID]bool{}
+	for _, s := range r.Shares {
+		if len(r.tasks[s.UUID]) > 0 || isWanted[s.UUID] {
+			continue
+		}
+		around := r.tasks[s.Parent]
+		wantsIt := func(outer Task) bool { return outer.Phase != task.Disabled && !r.excludes(outer, s) }
+		excludesIt := func(outer Task) bool { return r.excludes(outer, s) }
+		if isLeftOut[s.Parent] || (slices.ContainsFunc(around, excludesIt) && !slices.ContainsFunc(around, wantsIt)) {
+			isLeftOut[s.UUID] = true
+			r.LeftOut = append(r.LeftOut, s.UUID)
+		}
+	}
+}
+
+// excludes reports whether a task leaves out a part of its share.
+func (r *reconciler) excludes(outer Task, part Share) bool {
+	return r.Exclusions[outer.Name].Covers(strings.TrimPrefix(part.Name, r.shares[outer.Share].Name+"/"), part.UUID)
+}
+
 func (r *reconciler) bringsParts(t Task) bool {
 	holder := r.holders[t.Target]
 	canReceive := t.Target.IsZero() || (holder.Online && !holder.Draining)
@@ -56,7 +86,7 @@ func (r *reconciler) mayInclude(part Share, outer Task) bool {
 	excludes := func(p state.Policy) bool {
 		return !p.Disabled && matches(p.Exclude, part) && !matches(p.Exclude, r.shares[part.Parent])
 	}
-	isUnwanted := slices.Contains(part.ArchivedFor, outer.place()) || slices.ContainsFunc(r.policies, excludes)
+	isUnwanted := r.excludes(outer, part) || slices.ContainsFunc(r.policies, excludes)
 	isUnfit := part.HasKeys || part.Swap || !utf8.ValidString(part.Name)
 	return !isUnwanted && !isUnfit && r.byProducts[part.UUID] == NotSkipped
 }

@@ -67,6 +67,7 @@ func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 		}
 	}
 	r.includeParts()
+	r.findLeftOut()
 	return r.Result
 }
 

@@ -20,8 +20,10 @@ type World struct {
 	Pools  []LocalPool
 	// MovedAway lists the shares that were handed over and then deleted.
 	MovedAway []btrfs.UUID
-	Local     []Task   // the tasks without a target, including archived ones
+	Local     []Task   // the tasks without a target
 	Holders   []Holder // all members, including the source
+
+	Exclusions map[string]task.Exclusions // by the name of a task
 
 	// ConnectedFor is how long at least half of the other members have been online.
 	ConnectedFor time.Duration
@@ -65,8 +67,6 @@ type Share struct {
 	ByProduct SkipReason
 	// HasOwnFiles is set if files were saved in a by-product, or in one of its parts, which nothing else has.
 	HasOwnFiles bool
-	// ArchivedFor lists the places of its archived tasks that no policy has maintained.
-	ArchivedFor []state.PolicyTarget
 	// OnReplacement is set if its disk can still take the place of a missing pool. A task on that disk would prevent it.
 	OnReplacement bool
 	// RockstorReplica is set if Rockstor's replication receives into it, and no task copies a share of its name.
@@ -243,6 +243,7 @@ type Result struct {
 	Parts   []Share  // those that Changes give a task outside any goal
 	Goals   []Goal
 	Skipped []Skipped
+	LeftOut []btrfs.UUID // the parts that have no task, because those around them exclude them
 
 	Unmatched []Pattern // of enabled policies
 }

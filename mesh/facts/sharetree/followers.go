@@ -2,6 +2,7 @@ package sharetree
 
 import (
 	"slices"
+	"strings"
 
 	"btrmesh/internal/seq"
 	"btrmesh/state"
@@ -12,6 +13,14 @@ import (
 func TasksInside(t state.Task, all []state.Task) []state.Task {
 	return seq.Filter(all, func(other state.Task) bool { return other.Policy == "" && isInside(other, t) })
 }
+
+// TasksAround returns those of all that send a share around that of part to the same place, and bring the tasks of their parts.
+func TasksAround(part state.Task, all []state.Task) []state.Task {
+	return seq.Filter(all, func(other state.Task) bool { return other.Scope != task.Alone && isInside(part, other) })
+}
+
+// PathOf returns the path of the share of part in that of outer.
+func PathOf(part, outer state.Task) string { return strings.TrimPrefix(part.Share, outer.Share+"/") }
 
 // PartsFollowing returns the tasks that follow t, including archived ones. A task that the owner has changed leads those inside it.
 func PartsFollowing(t state.Task, all []state.Task) []state.Task {
@@ -24,7 +33,8 @@ func PartsFollowing(t state.Task, all []state.Task) []state.Task {
 		leads := func(leader state.Task) bool {
 			return isInside(part, leader) && (leader.Phase != task.Archived || part.Phase == task.Archived)
 		}
-		return part.Scope == task.AsPart && !slices.ContainsFunc(leaders, leads)
+		isLeftOut := part.Phase == task.Archived && t.Exclusions.Covers(PathOf(part, t), part.ShareUUID)
+		return part.Scope == task.AsPart && !isLeftOut && !slices.ContainsFunc(leaders, leads)
 	})
 }
 
