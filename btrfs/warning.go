@@ -37,7 +37,7 @@ func (p *Pool) Warnings(ctx context.Context, share Share) (list []string, err er
 	if err != nil {
 		return nil, err
 	}
-	swap, err := swapFilesIn(dir)
+	swap, err := SwapFilesIn(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -116,9 +116,9 @@ func folders(path string, isWanted func(name string) bool) (names []string) {
 
 const swapTable = "/proc/swaps"
 
-// swapFilesIn returns the paths of the swap files in use that are on the same
+// SwapFilesIn returns the paths of the swap files in use that are on the same
 // subvolume as dir: each subvolume has a device number of its own.
-func swapFilesIn(dir *os.File) ([]string, error) {
+func SwapFilesIn(dir *os.File) ([]string, error) {
 	var top unix.Stat_t
 	if err := unix.Fstat(int(dir.Fd()), &top); err != nil {
 		return nil, err

@@ -222,7 +222,7 @@ func (a *API) verdict(checked warning.Result, st control.Status, shares []contro
 	v = a.svc.View.WithPaused(v, assessed, checked.Paused)
 	isHandedOver := func(c control.Condition) bool { return c.Code == warncode.ShareHandedOver }
 	if len(assessed) == 0 && slices.ContainsFunc(checked.Conditions, isHandedOver) {
-		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
+		v.Text = "the replicated shares wait for a failover or failback to complete their handover"
 	}
 	v.WorstLagSeconds = worstLag(st.Send)
 	for _, r := range st.Receive {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
@@ -257,6 +258,8 @@ func (p movePlan) result(c control.ShareChange) phrase.Text {
 		return phrase.Sprintf("%s needed no change.", c.Subject())
 	case p.Kind == control.KindUndo:
 		return phrase.Sprintf("%s belongs to %s again.", c.Subject(), p.Peer)
+	case p.Kind == control.KindHandover && c.Share == btrfs.TopName:
+		return phrase.Sprintf("%s is handed over but stays writable, so keep clients away.", c.Subject())
 	case p.Kind == control.KindHandover, p.Kind == control.KindLeave:
 		return phrase.Sprintf("%s is read-only here.", c.Subject())
 	case p.Kind == control.KindRollback:

@@ -29,7 +29,7 @@ var systemMounts = []string{"/boot", "/efi", "/nix", "/opt", "/swap", "/tmp", "/
 
 // Uncopied lists the data on an appliance that is in no share, as sorted absolute paths.
 type Uncopied struct {
-	Files    []string // at the top of a pool where that cannot be a share
+	Files    []string // at the top of a pool where that cannot be a share, or where a swap file prevents snapshots
 	Folders  []string // likewise
 	ReadOnly []string // subvolumes that are no old versions of others
 	Changed  []string // writable subvolumes among the snapshots of another tool
@@ -64,10 +64,14 @@ func (svc *Service) Uncopied(ctx context.Context, stores []string) (Uncopied, er
 			continue
 		}
 		top, _ := stall.Try(svc.Pools.Mounts.At(v.Path), func() Uncopied { return uncopiedIn(v.Path, stores) })
-		if len(top.Files)+len(top.Folders) == 0 || svc.hasTop(ctx, v) {
+		if len(top.Files)+len(top.Folders) == 0 {
 			continue
 		}
-		found.Files = append(found.Files, top.Files...)
+		swap, _ := stall.Try(svc.Pools.Mounts.At(v.Path), func() []string { return swapFilesAt(v.Path) })
+		if share, exists := svc.topOf(ctx, v); exists && (len(swap) == 0 || own.accountsFor(v.Name, share)) {
+			continue
+		}
+		found.Files = append(found.Files, slices.DeleteFunc(top.Files, func(file string) bool { return slices.Contains(swap, file) })...)
 		found.Folders = append(found.Folders, top.Folders...)
 	}
 	isKnown := map[string]bool{} // by device
@@ -88,15 +92,26 @@ func (svc *Service) Uncopied(ctx context.Context, stores []string) (Uncopied, er
 	return found, nil
 }
 
-// hasTop reports whether the files at the top of a pool are a share.
-func (svc *Service) hasTop(ctx context.Context, v pools.View) bool {
+// topOf returns the share that has the files at the top of a pool, and whether there is one.
+func (svc *Service) topOf(ctx context.Context, v pools.View) (btrfs.Unlisted, bool) {
 	pool, leave, err := svc.Pools.Look(ctx, v)
 	if err != nil {
-		return false
+		return btrfs.Unlisted{}, false
 	}
 	defer leave()
 	share, err := pool.Share(ctx, btrfs.TopName)
-	return err == nil && share.Top
+	return btrfs.Unlisted{Name: share.Name, UUID: share.UUID}, err == nil && share.Top
+}
+
+// swapFilesAt returns the active swap files in the subvolume at a path, as far as it can be read.
+func swapFilesAt(name string) []string {
+	dir, err := os.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOATIME, 0)
+	if err != nil {
+		return nil
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	files, _ := btrfs.SwapFilesIn(dir)
+	return files
 }
 
 func isWithin(dir, name string) bool {

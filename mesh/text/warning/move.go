@@ -1,6 +1,7 @@
 package warning
 
 import (
+	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
@@ -61,18 +62,23 @@ func (svc *Service) scopeTakenOver(list []control.Condition, shares []unsafeShar
 
 // describeMove returns the condition of a move without its hints, and the summary for several such shares.
 func (svc *Service) describeMove(m sharetree.Move) (c control.Condition, summary string) {
-	const readOnly = "shares are read-only, because their handover has not ended in a failover or failback yet"
+	readOnly := "shares are read-only, because their handover has not ended in a failover or failback yet"
 	from := svc.Peers.NameOf(m.From.Appliance)
 	to := svc.Peers.NameOf(m.Target)
 	local := m.From.Address()
 	inMesh := from + ":" + local
+	limit := "is read-only"
+	if m.ShareName == btrfs.TopName {
+		limit = "must not be changed"
+		readOnly = "tops of pools must not be changed, because their handover has not ended in a failover or failback yet"
+	}
 	switch m.Stage {
 	case sharetree.HandingOver:
 		return apiview.Condition(warncode.ShareHandedOver, phrase.Of(inMesh), nil,
 			"the handover of %s from %s to %s is not complete.", m.ShareName, from, to), readOnly
 	case sharetree.Dropped:
 		return apiview.ConditionAt(control.Degraded, warncode.ShareHandedOver, phrase.Of(inMesh), nil,
-			"%s is read-only on %s: it was handed over to %s, which no longer has it.", m.ShareName, from, to), readOnly
+			"%s %s on %s: it was handed over to %s, which no longer has it.", m.ShareName, limit, from, to), readOnly
 	case sharetree.TakenOver:
 		c = apiview.Condition(warncode.ShareTakenOver, phrase.Of(local), nil,
 			"%s is live on %s, which took it over without a handover. Keep clients away from the old share here.", m.ShareName, to)
@@ -86,6 +92,6 @@ func (svc *Service) describeMove(m sharetree.Move) (c control.Condition, summary
 		return c, "shares were left to another appliance, but are still writable here"
 	default:
 		return apiview.Condition(warncode.ShareHandedOver, phrase.Of(inMesh), nil,
-			"%s is read-only on %s: it was handed over to %s, which has not taken it over yet.", m.ShareName, from, to), readOnly
+			"%s %s on %s: it was handed over to %s, which has not taken it over yet.", m.ShareName, limit, from, to), readOnly
 	}
 }
