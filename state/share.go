@@ -23,6 +23,9 @@ type Share struct {
 	Elsewhere bool   `cbor:"235,keyasint,omitzero"` // see btrfs.Share
 	Renamed   Rename `cbor:"236,keyasint,omitzero"` // zero unless the present subvolume was renamed
 
+	// ReadOnly means that the owner keeps the subvolume read-only, as an archive. A move does not change it.
+	ReadOnly bool `cbor:"331,keyasint,omitzero"`
+
 	Role Role `cbor:"237,keyasint,omitzero"`
 	// Home is the appliance for which the share stands in since a failover, or zero.
 	Home     certs.ID `cbor:"238,keyasint,omitzero"`

@@ -142,21 +142,27 @@ func TestTop_MovesToAStandInAndBack(t *testing.T) {
 func TestTop_WorkAfterAHandoverIsReportedAndKept(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
-	a.InPool(topFiles)
+	a.InPool("echo note > note.txt")
 	a.Must("pool", "allow", "tank", "nas-b")
 	a.Must("protect")
 	a.Must("sync")
-	a.Must("handover", "--all", "--to", "nas-b")
-	t.Log(a.Must("status"))
+	said := a.Must("handover", "_top", "--to", "nas-b") + a.Must("status")
+	if strings.Contains(said, "read-only") {
+		t.Errorf("the top is said to be read-only:\n%s", said)
+	}
 	a.InPool("echo late > late.txt")
-	t.Log(a.Must("status"))
-	t.Log(b.Must("failover", "--all", "--from", "nas-a", "--yes"))
-	t.Log(a.Must("status"))
-	t.Log(b.Must("status"))
+	if said := a.Must("status"); !strings.Contains(said, "_top has changes that were never replicated") {
+		t.Errorf("status does not report the late file:\n%s", said)
+	}
+	b.Must("failover", "_top", "--from", "nas-a", "--yes")
+	b.InPool("echo away > top-of-nas-a/away.txt")
 	b.Must("handover", "--all", "--to", "nas-a")
-	t.Log(a.Must("failback", "--all", "--from", "nas-b", "--yes"))
-	t.Log(a.Must("status"))
-	t.Log(a.Must("snapshot", "list", "_top"))
+	a.Must("failback", "--all", "--from", "nas-b", "--yes")
+	if said := a.Must("status"); !strings.Contains(said, "of _top may have work that a failback or failover left out") {
+		t.Errorf("status does not lead to the late file:\n%s", said)
+	}
+	a.Must("restore", a.Pool.Path()+"/late.txt")
+	a.InPool("grep late late.txt; grep away away.txt")
 }
 
 //test:full
@@ -165,10 +171,15 @@ func TestTop_FilesBesideASwapFileAreReported(t *testing.T) {
 	a, _, _ := lab.TwoPaired(t)
 	a.InPool("touch swap.img; chattr +C swap.img; chmod 600 swap.img; head -c 1M /dev/zero > swap.img; mkswap swap.img; swapon swap.img")
 	t.Cleanup(func() { a.InPool("swapoff swap.img") })
+	a.Must("protect")
+	wantAllSafe(a)
 	a.InPool("echo note > note.txt; mkdir music; echo song > music/one")
-	t.Log(a.Must("protect"))
-	t.Log(a.Must("sync"))
-	t.Log(a.Must("status"))
+	a.Must("sync")
+	if said := a.Must("status"); !strings.Contains(said, "/note.txt") || !strings.Contains(said, "/music") {
+		t.Errorf("status does not name the files without a copy:\n%s", said)
+	}
+	a.Must("protect", "--exclude", "_top")
+	wantAllSafe(a)
 }
 
 //test:full

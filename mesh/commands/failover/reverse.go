@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
+	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -118,19 +119,22 @@ func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tas
 		return tasks.Ends{}, err
 	}
 	defer leave()
-	all, err := pool.Shares.Shares(ctx)
+	record, err := shares.OfSubvolume(svc.Store, r.Promoted.UUID)
 	if err != nil {
-		return tasks.Ends{}, fmt.Errorf("list the shares in pool %s: %w", pool.Name, err)
+		return tasks.Ends{}, err
 	}
-	for _, share := range all {
-		if share.UUID == r.Promoted.UUID {
-			return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, nil
-		}
+	share, err := pool.ShareByUUID(ctx, r.Promoted.UUID)
+	if err != nil && !shares.IsGone(err) {
+		return tasks.Ends{}, fmt.Errorf("find the promoted share: %w", err)
 	}
-	return tasks.Ends{}, svc.explainNotLive(r)
+	isLiveArchive := record.ReadOnly && record.Role == shares.Live
+	if err != nil || (share.ReadOnly && !isLiveArchive) {
+		return tasks.Ends{}, svc.explainNotLive(r)
+	}
+	return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, nil
 }
 
-// explainNotLive says why the share that was made from r is not among the writable shares.
+// explainNotLive says why the share that was made from r is not live.
 func (svc *Service) explainNotLive(r inventory.Replica) error {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {

@@ -99,8 +99,13 @@ func (r *recovering) run(ctx context.Context) error {
 	if err := r.giveGrants(ctx); err != nil {
 		return err
 	}
+	archives, err := r.findArchives()
+	if err != nil {
+		return err
+	}
 	var recovered, failed []*lostShare
-	for _, s := range r.plan.shares {
+	var archivesErr error
+	for i, s := range r.plan.shares {
 		if s.isPartOfAny(failed) {
 			s.problem = errOuterFailed
 		}
@@ -114,6 +119,8 @@ func (r *recovering) run(ctx context.Context) error {
 			recovered = append(recovered, s)
 			r.live = append(r.live, s.pool.Name+":"+s.localName())
 		}
+		archives, err = r.freezeArchives(ctx, archives, slices.Concat(failed, r.plan.shares[i+1:], r.plan.postponed))
+		archivesErr = errors.Join(archivesErr, err)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -142,7 +149,7 @@ func (r *recovering) run(ctx context.Context) error {
 		return finding.Is[finding.PolicyKept](n) || finding.Is[finding.NewerVault](n)
 	})
 	r.notices = slices.Concat(r.notices, omitted, untrustedHolders(recovered), unwritable)
-	return cmp.Or(r.shortfall(ctx, failed), settingsErr)
+	return cmp.Or(r.shortfall(ctx, failed), settingsErr, archivesErr)
 }
 
 // isBlocked reports whether p has shares, can restore none of them, and has no other work.

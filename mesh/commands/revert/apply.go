@@ -190,6 +190,11 @@ func (svc *Service) carryOut(ctx context.Context, a *Attempt, p restore.Progress
 		}
 		r.Parts = a.Parts
 	}
+	if r.Kind.IsTakeover() {
+		if err := svc.freezeArchives(ctx, pool, r); err != nil {
+			return unfinished(pool, r, root.Name, err)
+		}
+	}
 	r.Finished = true
 	if err := svc.Catalog.In(pool).NoteReversion(r); err != nil {
 		return unfinished(pool, r, root.Name, err)

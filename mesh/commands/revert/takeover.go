@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -11,6 +12,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/shares"
 )
 
 // reclaim makes a former subvolume the live one again: the source's runs are refused, and its own tasks resume.
@@ -30,6 +32,27 @@ func (svc *Service) reclaim(ctx context.Context, pool *pools.Pool, r model.Rever
 		return err
 	}
 	return pool.Thaw(ctx, live)
+}
+
+// freezeArchives undoes the thaw of reclaim for the subvolumes that the owner keeps read-only.
+func (svc *Service) freezeArchives(ctx context.Context, pool *pools.Pool, r model.Reversion) error {
+	for _, part := range r.Parts {
+		record, err := shares.OfSubvolume(svc.Store, part.Share)
+		if err != nil {
+			return err
+		}
+		if !record.ReadOnly {
+			continue
+		}
+		live, err := pool.ShareByUUID(ctx, part.Share)
+		if err == nil {
+			err = pool.Freeze(ctx, live)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // createPart has replaced it
+			return fmt.Errorf("make %s read-only again: %w", record.Name, err)
+		}
+	}
+	return nil
 }
 
 // markReplica records that the replica of a part has become the live subvolume share.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
 )
 
@@ -17,7 +18,7 @@ func (svc *Service) EstimateParts(ctx context.Context, outer state.Task, parts [
 		t.Share = part.Name
 		t.ShareUUID = part.UUID
 		t.ReplicaName = ""
-		t.Lineage = btrfs.UUID{}
+		shares.SetLineage(&t, part.UUID)
 		first, err := svc.Preview(ctx, t)
 		if err != nil || ctx.Err() != nil {
 			svc.Log.Info("first run not previewed", "share", part.Name, "err", err)

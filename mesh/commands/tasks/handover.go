@@ -79,6 +79,11 @@ func (svc *Service) beginHandover(ctx context.Context, t state.Task, dry bool) (
 	if err != nil {
 		return Handover{}, svc.Contact.Explainer(t.Target, t).Explain(err)
 	}
+	if !dry {
+		if err := svc.noteArchives(ctx, set.tasks); err != nil {
+			return Handover{}, err
+		}
+	}
 	id := cmp.Or(set.root.UUID, t.ShareUUID)
 	record, err := shares.Get(svc.Store, t)
 	if err != nil {
@@ -107,6 +112,20 @@ func (svc *Service) beginHandover(ctx context.Context, t state.Task, dry bool) (
 		return Handover{}, err
 	}
 	return Handover{Task: members[0], Share: set.root, Nested: members[1:], Omitted: omitted, Unchanged: unchanged}, nil
+}
+
+// noteArchives records which shares of one pool are read-only before their handover makes them all so.
+func (svc *Service) noteArchives(ctx context.Context, members []state.Task) error {
+	table, err := state.Read(svc.Store, shares.Read)
+	if err != nil {
+		return err
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, members[0].Pool, members[0].PoolName)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return svc.followReadOnly(ctx, pool, table, members)
 }
 
 // enterHandover makes t part of the handover id, unless its share is going to another target.

@@ -134,7 +134,7 @@ func (svc *Service) FinishTakeBacks(ctx context.Context) error {
 	return svc.thawAll(ctx, all)
 }
 
-// thawAll makes the shares of the tasks that were taken back writable. One that fails does not stop the others.
+// thawAll makes the shares of the tasks that were taken back writable, except archives. One that fails does not stop the others.
 func (svc *Service) thawAll(ctx context.Context, tasks []state.Task) error {
 	table, err := state.Read(svc.Store, shares.Read)
 	if err != nil {
@@ -152,6 +152,13 @@ func (svc *Service) thawAll(ctx context.Context, tasks []state.Task) error {
 func (svc *Service) thaw(ctx context.Context, t state.Task) error {
 	if err := svc.awaitFreeze(ctx, t.Name); err != nil {
 		return err
+	}
+	record, err := shares.Get(svc.Store, t)
+	if err != nil {
+		return err
+	}
+	if record.ReadOnly {
+		return svc.note(t.Name, shares.Thaw)
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {

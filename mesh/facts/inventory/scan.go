@@ -177,6 +177,7 @@ func (svc *Service) Task(t state.Task) Task {
 func (t Task) Of(s state.Share) Task {
 	t.ID = s.ID
 	t.Role = s.Role
+	t.ReadOnly = s.ReadOnly
 	t.Guard = shares.Guard(s)
 	t.Routine = model.Routine(s.Routine)
 	t.Former = s.Former

@@ -46,8 +46,9 @@ type Task struct {
 
 	ID       btrfs.UUID   `json:"id,omitzero"` // of the share
 	Role     state.Role   `json:"role,omitempty"`
-	Former   []btrfs.UUID `json:"former,omitempty"`   // the subvolumes that the share has replaced
-	TookOver btrfs.UUID   `json:"took_over,omitzero"` // the target's subvolume whose state it last took over in place
+	ReadOnly bool         `json:"read_only,omitempty"` // see state.Share
+	Former   []btrfs.UUID `json:"former,omitempty"`    // the subvolumes that the share has replaced
+	TookOver btrfs.UUID   `json:"took_over,omitzero"`  // the target's subvolume whose state it last took over in place
 
 	TookOverFrom btrfs.UUID `json:"-"` // the snapshot that TookOver had started from; known only on the source
 

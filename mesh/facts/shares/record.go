@@ -167,7 +167,30 @@ func Attach(tx *state.Tx, t *state.Task, subvolume btrfs.Share, id btrfs.UUID, a
 }
 
 func newRecord(subvolume btrfs.Share) state.Share {
-	return state.Share{ID: subvolume.UUID, Subvolume: subvolume.UUID, Name: subvolume.Name, Elsewhere: subvolume.Elsewhere, Role: Live}
+	return state.Share{
+		ID: subvolume.UUID, Subvolume: subvolume.UUID, Name: subvolume.Name, Elsewhere: subvolume.Elsewhere, ReadOnly: subvolume.ReadOnly,
+		Role: Live,
+	}
+}
+
+// OfSubvolume returns the record of a subvolume, or the zero value.
+func OfSubvolume(store *state.Store, subvolume btrfs.UUID) (state.Share, error) {
+	return state.Read(store, func(tx *state.Tx) (state.Share, error) {
+		s, _, err := tx.Share(subvolume)
+		if err != nil {
+			return state.Share{}, fmt.Errorf("read the record of subvolume %s: %w", subvolume, err)
+		}
+		return s, nil
+	})
+}
+
+// NoteReadOnly records whether the share of t is read-only, unless a move may be the reason.
+func NoteReadOnly(tx *state.Tx, t *state.Task, isReadOnly bool) error {
+	return change(tx, t, func(s *state.Share) {
+		if s.Role == Live {
+			s.ReadOnly = isReadOnly
+		}
+	})
 }
 
 // chooseID returns the ID for a new record. A subvolume that a swap has moved aside becomes a share of its own.

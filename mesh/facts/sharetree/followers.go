@@ -19,6 +19,9 @@ func TasksAround(part state.Task, all []state.Task) []state.Task {
 	return seq.Filter(all, func(other state.Task) bool { return other.Scope != task.Alone && isInside(part, other) })
 }
 
+// PathIn returns the path of a subvolume in the share outer, and whether it lies there.
+func PathIn(outer, name string) (string, bool) { return strings.CutPrefix(name, outer+"/") }
+
 // PathOf returns the path of the share of part in that of outer.
 func PathOf(part, outer state.Task) string { return strings.TrimPrefix(part.Share, outer.Share+"/") }
 
