@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/mesh/facts/shares"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -31,7 +31,7 @@ func (r *recovering) findArchives() ([]archive, error) {
 		case !isUnfinished:
 		case s.task != nil:
 			for _, t := range table.Tasks {
-				isInside := t.Pool == s.task.Pool && nesting.Contains(s.task.Share, t.Share)
+				isInside := t.Pool == s.task.Pool && isWithin(t.Share, s.task.Share)
 				if isInside && t.Phase != task.Archived && table.Of(t).ReadOnly {
 					found = append(found, archive{s, t.Share})
 				}
@@ -43,13 +43,18 @@ func (r *recovering) findArchives() ([]archive, error) {
 	return found, nil
 }
 
+// isWithin reports whether a subvolume is the share outer, or one of its parts.
+func isWithin(name, outer string) bool {
+	return name == outer || slices.Contains(sharetree.NamesAround(name), outer)
+}
+
 // freezeArchives makes those archives read-only that need no further restore, and returns the others. due are the shares that have
 // not been recovered.
 func (r *recovering) freezeArchives(ctx context.Context, archives []archive, due []*lostShare) (rest []archive, _ error) {
 	var failures []error
 	for _, a := range archives {
 		changesIt := func(s *lostShare) bool {
-			return s == a.in || (s.pool.Name == a.in.pool.Name && nesting.Contains(a.name, s.localName()))
+			return s == a.in || (s.pool.Name == a.in.pool.Name && isWithin(s.localName(), a.name))
 		}
 		if slices.ContainsFunc(due, changesIt) {
 			rest = append(rest, a)
