@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/problem"
@@ -18,6 +19,7 @@ import (
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/warncode"
+	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/text/apiview"
@@ -222,7 +224,11 @@ func (a *API) verdict(checked warning.Result, st control.Status, shares []contro
 	v = a.svc.View.WithPaused(v, assessed, checked.Paused)
 	isHandedOver := func(c control.Condition) bool { return c.Code == warncode.ShareHandedOver }
 	if len(assessed) == 0 && slices.ContainsFunc(checked.Conditions, isHandedOver) {
-		v.Text = "the replicated shares wait for a failover or failback to complete their handover"
+		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
+		hasLeftTop := func(t inventory.Task) bool { return t.ShareName == btrfs.TopName && t.Phase.InHandover() }
+		if slices.ContainsFunc(a.svc.Inventory.Current().Tasks(), hasLeftTop) { // it stays writable
+			v.Text = "the replicated shares must not be changed until a failover or failback completes their handover"
+		}
 	}
 	v.WorstLagSeconds = worstLag(st.Send)
 	for _, r := range st.Receive {

@@ -71,3 +71,20 @@ func TestHandover_ReturnsAnArchiveReadOnly(t *testing.T) {
 		})
 	}
 }
+
+func TestRecover_ReturnsAnArchiveReadOnlyFromAVault(t *testing.T) {
+	meshtest.WithVault(t, func(a, spare *meshtest.Member, v meshtest.Vault) {
+		a.WantSynced()
+		raw, err := a.Fake.Share(a.Ctx(), "photos/raw")
+		a.Check(err)
+		a.Check(a.Fake.Freeze(a.Ctx(), raw))
+		a.WantSynced()
+		a.Cluster.Advance(3 * time.Minute)
+		a.Halt()
+		_, err = spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
+		spare.Check(err)
+		spare.Check(spare.RecoverAll())
+		spare.WantWritable(false, "photos/raw")
+		spare.WantWritable(true, "photos")
+	})
+}
