@@ -139,6 +139,50 @@ func TestTop_MovesToAStandInAndBack(t *testing.T) {
 }
 
 //test:full
+func TestTop_WorkAfterAHandoverIsReportedAndKept(t *testing.T) {
+	t.Parallel()
+	a, b, _ := lab.TwoPaired(t)
+	a.InPool("echo note > note.txt")
+	a.Must("pool", "allow", "tank", "nas-b")
+	a.Must("protect")
+	a.Must("sync")
+	said := a.Must("handover", "_top", "--to", "nas-b") + a.Must("status")
+	if strings.Contains(said, "read-only") {
+		t.Errorf("the top is said to be read-only:\n%s", said)
+	}
+	a.InPool("echo late > late.txt")
+	if said := a.Must("status"); !strings.Contains(said, "_top has changes that were never replicated") {
+		t.Errorf("status does not report the late file:\n%s", said)
+	}
+	b.Must("failover", "_top", "--from", "nas-a", "--yes")
+	b.InPool("echo away > top-of-nas-a/away.txt")
+	b.Must("handover", "--all", "--to", "nas-a")
+	a.Must("failback", "--all", "--from", "nas-b", "--yes")
+	if said := a.Must("status"); !strings.Contains(said, "of _top may have work that a failback or failover left out") {
+		t.Errorf("status does not lead to the late file:\n%s", said)
+	}
+	a.Must("restore", a.Pool.Path()+"/late.txt")
+	a.InPool("grep late late.txt; grep away away.txt")
+}
+
+//test:full
+func TestTop_FilesBesideASwapFileAreReported(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	a.InPool("touch swap.img; chattr +C swap.img; chmod 600 swap.img; head -c 1M /dev/zero > swap.img; mkswap swap.img; swapon swap.img")
+	t.Cleanup(func() { a.InPool("swapoff swap.img") })
+	a.Must("protect")
+	wantAllSafe(a)
+	a.InPool("echo note > note.txt; mkdir music; echo song > music/one")
+	a.Must("sync")
+	if said := a.Must("status"); !strings.Contains(said, "/note.txt") || !strings.Contains(said, "/music") {
+		t.Errorf("status does not name the files without a copy:\n%s", said)
+	}
+	a.Must("protect", "--exclude", "_top")
+	wantAllSafe(a)
+}
+
+//test:full
 func TestTop_ConversionOfAFolderIsNoLoss(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)
@@ -173,9 +217,18 @@ func TestPolicy_CopiesReadOnlyArchives(t *testing.T) {
 	if list := a.Must("share", "list"); !strings.Contains(list, "archive") || strings.Contains(list, "yesterday") {
 		t.Errorf("the shares are:\n%s", list)
 	}
-	a.ReplaceDisk()
-	a.Must("recover", "--yes")
-	a.InPool("grep old archive/file; grep old photos/2019/file; grep old imported/gone/file")
+	for range 2 {
+		a.ReplaceDisk()
+		a.Must("recover", "--yes")
+		a.InPool(`for s in archive photos/2019 imported/gone; do grep old $s/file; btrfs property get -ts $s ro | grep true; done
+			date +%N > photos/new`)
+		wantAllSafe(a)
+		for _, share := range []string{"archive", "photos/2019"} {
+			if history := a.Must("task", "history", share); strings.Count(history, "full") != 1 {
+				t.Errorf("not only the first run is full:\n%s", history)
+			}
+		}
+	}
 }
 
 //test:full

@@ -113,7 +113,7 @@ type Verdict struct {
 	// Asks means that the only problem is a mass change without evidence, so Text asks whether the owner made it.
 	Asks bool `json:"-"`
 
-	// LeftOut lists the entries of WithoutTask that the policies omit on purpose.
+	// LeftOut lists the entries of WithoutTask that policies or tasks omit on purpose.
 	LeftOut []string `json:"left_out,omitempty"`
 
 	// Paused lists the shares that have a copy, and whose tasks are all disabled. They do not count in Text while there are others.

@@ -46,8 +46,9 @@ type Task struct {
 
 	ID       btrfs.UUID   `json:"id,omitzero"` // of the share
 	Role     state.Role   `json:"role,omitempty"`
-	Former   []btrfs.UUID `json:"former,omitempty"`   // the subvolumes that the share has replaced
-	TookOver btrfs.UUID   `json:"took_over,omitzero"` // the target's subvolume whose state it last took over in place
+	ReadOnly bool         `json:"read_only,omitempty"` // see state.Share
+	Former   []btrfs.UUID `json:"former,omitempty"`    // the subvolumes that the share has replaced
+	TookOver btrfs.UUID   `json:"took_over,omitzero"`  // the target's subvolume whose state it last took over in place
 
 	TookOverFrom btrfs.UUID `json:"-"` // the snapshot that TookOver had started from; known only on the source
 
@@ -75,7 +76,8 @@ type Task struct {
 
 	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had; a member before 2.0.0 warns of them
 
-	Scope task.Scope `json:"scope,omitempty"`
+	Scope    task.Scope `json:"scope,omitempty"`
+	Excludes []string   `json:"excludes,omitempty"` // the paths of the parts that it leaves out
 
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share
