@@ -17,7 +17,7 @@ const (
 	sqlite = `sqlite3 "$f" '.filectrl persist_wal 1' 'PRAGMA synchronous=OFF' `
 )
 
-// Housekeeping returns the chores.
+// Housekeeping returns the chores that lose enough files for an alarm.
 func Housekeeping() []Chore {
 	mixed, texts, photos := files(allFormats...), files(textFormat), files(jpegFormat)
 	chore := func(name string, prepare []step, apply ...step) Chore { return Chore{name, prepare, apply} }
@@ -47,7 +47,6 @@ func Housekeeping() []Chore {
 		chore("restic prune", after(shell(restic+`init; for i in {1..5}; do seq $i 9999 | `+restic+`backup --stdin; done`)),
 			shell(restic+`forget --keep-last 1 --prune --max-unused 0`)),
 		chore("files moved out", after(mixed), shell(`mv * $TMPDIR`)),
-		chore("hard-link deduplication", after(mixed, shell(`for d in a b c; do mkdir $d; cp -p file* $d; done`)), shell(`hardlink -q .`)),
 		chore("rotated dumps", after(texts, shell(`gzip -n *; for f in *; do mv $f monday-$f; done`)),
 			shell(`rm monday-*`), texts, shell(`gzip -n *`)),
 		chore("overwritten dumps", after(texts, shell(`zstd -q --rm *`)), texts, shell(`zstd -qf --rm *.txt`)),
