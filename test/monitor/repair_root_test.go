@@ -43,17 +43,17 @@ func TestGuard_HintsRestoreTheShareAfterAnAttack(t *testing.T) {
 	f.Commit(`for i in {10..18}; do echo x >docs/$i.enc; rm docs/$i; done`)
 	for _, a := range []*lab.Appliance{f.A, f.B} {
 		hints := a.AwaitWarning("guard.mass_change").Hints
-		if out := a.Must(pasteLast(a, hints[0].String())...); !strings.Contains(out, "docs/10.enc") {
-			t.Errorf("the first hint on %s does not show the changes: %s", a.Name, out)
+		if out := a.Must(pasteLast(a, hints[1].String())...); !strings.Contains(out, "docs/10.enc") {
+			t.Errorf("the second hint on %s does not show the changes: %s", a.Name, out)
 		}
-		args := pasteLast(a, hints[1].String())
+		args := pasteLast(a, hints[2].String())
 		lab.MustRun(t, "bash", "-ec", `test $(grep -rl good "$0" | wc -l) = 40`, filepath.Join(a.Pool.Path(), args[len(args)-1]))
 		out := a.Must("restore", "photos/docs/1", "--to", filepath.Join(a.Pool.Path(), "one"), "--json")
 		if !strings.Contains(out, "use --at 2") {
 			t.Errorf("%s restores the ruined version without a warning: %s", a.Name, out)
 		}
 	}
-	pasteLast(f.B, f.A.AwaitWarning("guard.mass_change").Hints[3].String())
+	pasteLast(f.B, f.A.AwaitWarning("guard.mass_change").Hints[0].String())
 	if change := lab.Items[control.Replica](f.B, "replica", "list")[0].MassChange; change.Snapshot != "" {
 		t.Errorf("the alarm remains: %+v", change)
 	}

@@ -81,12 +81,12 @@ func TestFirstRun_AlarmsAboutLossSinceSnapshotOfAnotherTool(t *testing.T) {
 				lab.MustRun(t, "btrfs", "subvolume", "delete", path)
 			}
 
-			if changes := a.Must(strings.Fields(strings.TrimPrefix(alarm.Hints[0].String(), "sudo btrmesh "))...); !strings.Contains(changes, "doc20") {
-				t.Errorf("the first hint does not show the changes: %s", changes)
+			if changes := a.Must(strings.Fields(strings.TrimPrefix(alarm.Hints[1].String(), "sudo btrmesh "))...); !strings.Contains(changes, "doc20") {
+				t.Errorf("the second hint does not show the changes: %s", changes)
 			}
-			restore := strings.Fields(strings.TrimPrefix(alarm.Hints[1].String(), "sudo btrmesh "))
+			restore := strings.Fields(strings.TrimPrefix(alarm.Hints[2].String(), "sudo btrmesh "))
 			a.Must(restore...)
-			lab.WantDigest(t, alarm.Hints[1].String(), filepath.Join(a.Pool.Path(), restore[len(restore)-1]), want)
+			lab.WantDigest(t, alarm.Hints[2].String(), filepath.Join(a.Pool.Path(), restore[len(restore)-1]), want)
 			a.Must("rollback", "photos", "--before-alarm", "--yes")
 			a.InPool("diff -r -x raw photos " + restore[len(restore)-1])
 			a.WantInPool("photos/raw/file", "new")
