@@ -28,7 +28,7 @@ func TestAlarm_EachIsShown(t *testing.T) {
 		a.Rewrite(0, 105, "encrypted")
 		for _, m := range []*meshtest.Member{a, b} {
 			alarms := m.ConditionsOf("guard.mass_change")
-			if len(alarms) != 2 || alarms[0].Subject == alarms[1].Subject || alarms[0].Hints[3].Equal(alarms[1].Hints[3]) {
+			if len(alarms) != 2 || alarms[0].Subject == alarms[1].Subject || alarms[0].Hints[0].Equal(alarms[1].Hints[0]) {
 				m.T.Errorf("%s shows the alarms %+v", m.Name, alarms)
 			}
 		}
