@@ -140,7 +140,7 @@ func (r *rollingBack) beforeAlarm(
 		return destination{}, false, err
 	}
 	if c, isHit := r.casualty(in.UUID, share); isHit && len(alarms.nested) == 0 {
-		return destination{Selector: restore.Selector{Text: c.Snapshot}}, true, nil
+		return destination{Text: c.Snapshot}, true, nil
 	}
 	open := slices.Concat(alarms.own, alarms.nested)
 	switch isNamed := len(r.req.Shares) > 0; {
@@ -157,7 +157,7 @@ func (r *rollingBack) beforeAlarm(
 	if earlier != "" {
 		r.result.Notices = append(r.result.Notices, finding.Notice{Share: share, Finding: finding.EarlierAlarm{Snapshot: earlier}})
 	}
-	which = destination{Selector: restore.Selector{Text: first}, isAttack: r.wasAttacked(share, open)}
+	which = destination{Text: first, isAttack: r.wasAttacked(share, open)}
 	history := in.finder.HistoryOf(t.ShareUUID, in.finder.SiblingsOf(t))
 	if root, found := which.Find(history); found {
 		deciding := seq.Filter(alarms.own, func(b restore.Bound) bool { return b.Snapshot == root.Name })

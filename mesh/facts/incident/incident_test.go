@@ -47,8 +47,11 @@ func TestLatest_IncludesAChangeOfTheSameRound(t *testing.T) {
 		checked, changed time.Duration // relative to the alarm of the attack
 		want             int
 	}{
-		{-time.Hour, -20 * time.Second, 2}, {-time.Hour, -time.Minute, 1}, {-20 * time.Second, -19 * time.Second, 1},
-		{-time.Hour, 10 * time.Minute, 2}, {-time.Hour, 20 * time.Minute, 1},
+		{-time.Hour, -20 * time.Second, 2},
+		{-time.Hour, -time.Minute, 1},
+		{-20 * time.Second, -19 * time.Second, 1},
+		{-time.Hour, 10 * time.Minute, 2},
+		{-time.Hour, 20 * time.Minute, 1},
 	} {
 		attack, other := alarm(1, 2, 1, 20), alarm(1, 2, 1, 0)
 		attack.CheckedAt = attack.Raised().Add(c.checked)

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/scramble"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/state"
@@ -35,24 +36,29 @@ func (c comparison) withLastCheck(pins []newPin) ([]newPin, error) {
 }
 
 // alarmParts raises an alarm for each part of an attacked snapshot that has too few unreadable files for an alarm of its own.
-func (c comparison) alarmParts(ctx context.Context, outer model.Snapshot) error {
-	for _, part := range outer.Provenance.Parts {
-		if part.Snapshot.IsZero() {
+func (c comparison) alarmParts(ctx context.Context) error {
+	all, err := c.Catalog.In(c.pool).SourceSnapshots(ctx)
+	if err != nil {
+		return err
+	}
+	held := nesting.NewHoldings()
+	for _, e := range all {
+		held.Add(e.Snapshot)
+	}
+	for _, part := range held.Resolve(c.snap.Snapshot).Parts {
+		if part.State != nesting.Found {
 			continue
 		}
 		history, err := c.Catalog.In(c.pool).TakenOf(ctx, part.Share)
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(history, func(e catalog.Entry) bool { return e.Origin == part.Snapshot })
+		i := slices.IndexFunc(history, func(e catalog.Entry) bool { return e.Origin == part.Snapshot.Origin })
 		if i < 1 {
 			continue
 		}
 		if err := c.alarmPart(ctx, history[i-1], history[i]); err != nil {
 			return fmt.Errorf("part %s: %w", part.Path, err)
-		}
-		if err := c.alarmParts(ctx, history[i].Snapshot); err != nil {
-			return err
 		}
 	}
 	return nil

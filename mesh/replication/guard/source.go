@@ -123,7 +123,7 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 		return model.Review{}, err
 	}
 	if v.isAttack {
-		if err := c.alarmParts(ctx, snap.Snapshot); err != nil {
+		if err := c.alarmParts(ctx); err != nil {
 			return model.Review{}, err
 		}
 	}

@@ -118,6 +118,9 @@ func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
 		Snapshot: a.Snapshot, TakenAt: taken, Files: a.Files, Lost: a.Lost, Reversed: a.IsUndone(at.sameChange(a)),
 		Earlier: len(at.changes.Latest().In(at.share)) == 0, PartOf: at.node.PartOf(),
 	}
+	if at.host == nil { // a relay sends a replica, which has no address as a share in its pool
+		shown.Pool = ""
+	}
 	for _, other := range at.sameChange(a) {
 		shown.Scrambled = max(shown.Scrambled, other.Scrambled)
 	}
