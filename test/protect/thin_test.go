@@ -134,6 +134,8 @@ func TestThin_StaysCurrentAndKeepsThirtyDays(t *testing.T) {
 		p.wantHistory("4 5 6 7 8 9 10 11")
 		p.b.WantFile(p.b.NewestPath("photos/raw@nas-a"), "video", meshtest.Blob(11, videoBytes))
 		time.Sleep(time.Minute)
+		_, err := p.a.DismissNotice(p.a.Ctx(), control.DismissNotice{Code: warncode.PlaceThinned})
+		p.a.Check(err)
 		p.a.WantQuiet()
 		reaches := say.Reaches(p.a.Overview())
 		if oldest := p.b.Committed(p.a, "photos")[0].Taken; len(reaches) != 1 || !reaches[0].OldestAt.Equal(oldest) {
