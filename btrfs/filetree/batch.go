@@ -108,14 +108,28 @@ func (b *Batch) Link(name, existing string, expected Metadata) {
 	b.links = append(b.links, batchLink{name, existing, expected})
 }
 
+// Substituted returns the staged entries that have a [SubstituteName]. It must precede Commit.
+func (b *Batch) Substituted() (paths []string) {
+	for _, t := range b.finished() {
+		for name := range t.renamed {
+			rel, _ := Rel(t.root.Path, name)
+			paths = append(paths, path.Join(t.at, rel))
+		}
+	}
+	return paths
+}
+
+func (b *Batch) finished() []batchTree {
+	return slices.DeleteFunc(slices.Clone(b.trees), func(t batchTree) bool { return t.staging == nil })
+}
+
 // Commit moves the finished trees into place, and passes their flags to flagger. It returns the paths that it has left out:
-// those that are taken, and the links that it could not make.
+// those that are taken, which stand for their contents, and the links that it could not make.
 func (b *Batch) Commit(flagger *Flagger) (omitted []string, _ error) {
-	trees := slices.DeleteFunc(slices.Clone(b.trees), func(t batchTree) bool { return t.staging == nil })
 	if err := b.flush(); err != nil {
 		return nil, err
 	}
-	for _, t := range trees {
+	for _, t := range b.finished() {
 		f := filler{batch: b, tree: t, wasPresent: map[string]bool{}}
 		if err := f.fillDir(t.staging.content(), t.dest.node, "."); err != nil {
 			return nil, err

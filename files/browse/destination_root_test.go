@@ -96,6 +96,17 @@ func TestRestore_RefillsExFAT(t *testing.T) {
 }
 
 //test:full
+func TestRestore_RefillsASubstitutedFolderInSeveralBatches(t *testing.T) {
+	f := newFixture(t, "mkdir -p d/x:y; cd d/x:y; echo 1 >a; echo 2 >lone-wal; echo 3 >z") // the journal ends a batch
+	usb := f.mountExFAT("umask=0")
+	f.shell(usb, "mkdir d")
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/d", To: usb + "/"})
+	if got := f.shell(usb, "cat d/x_y~*/*"); err != nil || got != "1 2 3" {
+		t.Errorf("the stick has %q, %v", got, err)
+	}
+}
+
+//test:full
 func TestRestore_ContinuesOnExFAT(t *testing.T) {
 	f := newFixture(t, largeFiles)
 	req := fileapi.RestoreFile{Path: "photos/d/a", To: f.mountExFAT("umask=0") + "/a"}

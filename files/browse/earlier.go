@@ -20,6 +20,7 @@ type earlier struct {
 	entries  map[*part]plan // those of the outer share are under nil
 	count    int64          // of the paths, including the contents of directories
 	moved    []sighting     // the entries of its last snapshot that are left out, because they have only moved
+	skipped  Skipped        // the gaps of its last snapshot, if that is read through the plan
 	failures []string       // sentences about the paths that cannot be restored
 	isSought bool           // the folder was deleted, and no time was given
 }

@@ -100,3 +100,15 @@ func TestRestore_DeletedFolderMixesNoDatabase(t *testing.T) {
 		t.Errorf("the database that was left out gave the error %v", err)
 	}
 }
+
+func TestRestore_DeletedFolderCountsEachPathOnce(t *testing.T) {
+	f := newFixture(t, "mkdir -p d/a/b; touch d/a/b/file; ln d/a/b/file d/link", "mkdir -p d/a/b", "true")
+	var result fileapi.FileRestore
+	err := f.Restore(t.Context(), fileapi.RestoreFile{Path: "photos/d"}, func(r fileapi.FileRestore) error {
+		result = r
+		return nil
+	})
+	if got := f.shell(f.share, "find d | wc -l; stat -c %h d/link"); err != nil || got != "5 2" || result.Entries != 5 {
+		t.Errorf("counted %d paths; paths and links are %s, %v", result.Entries, got, err)
+	}
+}

@@ -76,6 +76,7 @@ func (w *earlierWalk) leaveOutMoved(ctx context.Context) error {
 	w.earlier.moved = seq.Filter(moved, func(s sighting) bool { return s.snapshot == w.last.root.snapshot })
 	w.plansLast = len(w.earlier.moved) > 0
 	if w.plansLast {
+		w.earlier.skipped = SkippedGaps(w.last.unreadable())
 		w.selection.each = []string{w.history.path}
 	}
 	return nil
@@ -115,7 +116,7 @@ func (w *earlierWalk) consider(ctx context.Context, seen sighting) (isRestored b
 	case !hasItsCompanions && (w.isStaleRef(ctx, content) || w.isStaleJournal(ctx, content)):
 	case !hasItsCompanions && w.hasLaterJournal(ctx, content):
 		w.fail(name, "was left out, because its newer journal would corrupt it")
-	case seen.Entry.IsDir() && w.split[name]:
+	case seen.Entry.IsDir() && w.split[name] && !w.leadsToPart(name):
 		w.waiting[name] = seen
 		return true, nil
 	default:
@@ -188,6 +189,11 @@ func (w *earlierWalk) findMoves(ctx context.Context) ([]sighting, error) {
 		}
 	}
 	return moved, nil
+}
+
+// leadsToPart reports whether a nested subvolume returns below a directory.
+func (w *earlierWalk) leadsToPart(dir string) bool {
+	return slices.ContainsFunc(w.parts, func(p *part) bool { return nesting.Contains(path.Join(w.last.at, dir), p.Path) })
 }
 
 // isInOtherPart reports whether a nested subvolume has taken the place of a path.

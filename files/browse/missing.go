@@ -251,7 +251,8 @@ func (f *refilling) relative(name string) string {
 // isWanted reports whether an entry is missing, and is not left out.
 func (f *refilling) isWanted(ctx context.Context, e found, dest *filetree.Destination) bool {
 	dir := path.Dir(e.name)
-	hasParent := dest.MissingParents == 0 || f.split[dir] || f.pending.byName[dir].isDir
+	parent, isPending := f.pending.byName[dir]
+	hasParent := dest.MissingParents == 0 || parent.isDir || (f.split[dir] && !isPending)
 	switch {
 	case dest.Exists && e.Entry.IsDir() && !dest.IsDir:
 		f.warn(phrase.Sprintf("%s is no longer a directory, so its former contents were not restored", shell.EscapePath(f.relative(e.name))))

@@ -92,6 +92,9 @@ func (f *refilling) isRightVersion(e found) bool {
 	}
 	content := e.history.selectSeen(e.sighting, e.walk.at)
 	h := content.history
+	if f.req.At == "" && h.isSaved(e.snapshot) && h.isLive() { // see newestUnsaved
+		return false
+	}
 	mayLackFiles := e.Entry.IsDir() && (!e.filter().IsZero() || !content.unreadable().IsEmpty())
 	return !mayLackFiles && !content.isDamaged() && !f.passesOver(h, e.snapshot) && !h.mayBeUnreadable()
 }
@@ -208,6 +211,9 @@ func (f *refilling) writeBatch(ctx context.Context, batch plan) (isOmitted map[s
 		isOmitted[shell.UnescapePath(name)] = true
 	}
 	f.end(one)
+	for _, rel := range a.Substituted() {
+		f.spelling.substitute(rel)
+	}
 	omitted, err := a.commit(f.restoring)
 	for _, e := range omitted {
 		isOmitted[e.name()] = true

@@ -220,3 +220,13 @@ func TestRestore_FileBringsTheTagsOfAMac(t *testing.T) {
 		t.Errorf("restored %s", got)
 	}
 }
+
+func TestRestore_MissingPassesOverSavedVersions(t *testing.T) {
+	f := newFixture(t, "echo good >file", "echo bad >file")
+	f.Saved = func(origin btrfs.UUID) bool { return origin == btrfs.UUID{2} }
+	f.shell(f.share, "echo bad >file; mkdir ../copy")
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos", To: f.dir + "/tank/copy"})
+	if got := f.shell(f.share, "cat ../copy/file"); err != nil || got != "good" {
+		t.Errorf("restored %s, %v", got, err)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"path"
-	"slices"
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/internal/seq"
@@ -55,11 +54,12 @@ func (a adding) commit(r *restoring) (plan, error) {
 		}
 	}
 	names, err := a.Commit(&r.flagger)
-	slices.Sort(names)
-	omitted := seq.Filter(a.plan, func(e addition) bool {
-		_, isOmitted := slices.BinarySearch(names, a.relative(e.name()))
-		return isOmitted
-	})
+	var spots []filetree.Spot
+	for _, name := range names {
+		spots = append(spots, filetree.Spot{Path: name, Below: true})
+	}
+	leftOut := filetree.NewScope(spots)
+	omitted := seq.Filter(a.plan, func(e addition) bool { return leftOut.Contains(a.relative(e.name())) })
 	r.finished.Entries -= int64(len(omitted))
 	return omitted, err
 }
@@ -82,6 +82,9 @@ func (r *restoring) restoreEarlier(ctx context.Context, p *part, open opener) er
 		}
 		for _, e := range omitted {
 			r.earlier.failures = append(r.earlier.failures, shell.EscapePath(e.name())+" was left out, because its name is taken")
+		}
+		if err := r.report(filetree.Totals{}); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -103,6 +103,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	h.noteGaps(ctx)
 	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}, force: req.Force}
 	r.room = space
+	r.skipped = t.earlier.skipped
 	r.left = map[string]bool{}
 	r.status = fileapi.FileRestore{
 		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: overwrites,
