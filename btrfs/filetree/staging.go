@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/internal/recyclebin"
 )
 
 const (
-	stagingPrefix = ".btrmesh-restore-"
+	stagingPrefix = recyclebin.StagingPrefix
 	stagedName    = "incomplete"
 )
 

@@ -22,7 +22,7 @@ import (
 
 // journalPlan is what a restore does about journals, besides restoring the requested path.
 type journalPlan struct {
-	along   []companion // the journals of a database, and the tags of a Mac
+	along   []companion // the journals that come with the database
 	inPlace bool        // the requested path is a journal that has already come with its database
 	warning string
 }
@@ -50,15 +50,19 @@ func (t tree) planJournals(ctx context.Context, dest destination, req fileapi.Re
 	case dest.Exists && !req.Overwrite: // nothing is written
 		return journalPlan{}, nil
 	}
-	plan, err := t.planDatabase(ctx, dir, dest, req)
-	if err != nil || dest.Exists {
-		return plan, err
-	}
+	return t.planDatabase(ctx, dir, dest, req)
+}
+
+// tagsFor returns the file with a Mac's tags of t, if it can return to a free path beside a new dest.
+func (t tree) tagsFor(ctx context.Context, dest destination) []companion {
 	name := appleDoubleOf(shell.UnescapePath(dest.name))
-	if tags, exists := t.storedFile(ctx, appleDoubleOf(t.history.path)); exists && !dest.HasSibling(path.Base(name)) {
-		plan.along = append(plan.along, companion{tree{selection: tags}, name})
+	if dest.Exists || t.history.path == "." || t.history.browser.isTrial || dest.HasSibling(path.Base(name)) {
+		return nil
 	}
-	return plan, nil
+	if tags, exists := t.storedFile(ctx, appleDoubleOf(t.history.path)); exists {
+		return []companion{{tree{selection: tags}, name}}
+	}
+	return nil
 }
 
 // appleDoubleOf returns the path of the file in which a Mac keeps the tags of a file, if the server cannot store them.

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"path"
+	"slices"
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
@@ -18,14 +19,15 @@ func (f *refilling) selectPaths() {
 	for _, rel := range f.req.Only {
 		spots = append(spots, filetree.Spot{Path: path.Join(f.history.path, shell.UnescapePath(rel)), Below: true})
 	}
-	f.selected = filetree.NewScope(spots)
 	f.unrestored = map[string]bool{}
-	for _, spot := range f.selected {
+	for _, spot := range filetree.NewScope(slices.Clone(spots)) {
+		spots = append(spots, filetree.Spot{Path: appleDoubleOf(spot.Path)})
 		f.unrestored[spot.Path] = true
 		for _, dir := range nesting.Parents(spot.Path) {
 			f.split[dir] = true
 		}
 	}
+	f.selected = filetree.NewScope(spots)
 }
 
 // noteSelected counts the selected path to which a restored entry belongs.

@@ -210,7 +210,7 @@ func TestRestore_SelectionBringsOnlyItsPaths(t *testing.T) {
 }
 
 func TestRestore_FileBringsTheTagsOfAMac(t *testing.T) {
-	f := newFixture(t, "mkdir trip; echo photo >trip/1.jpg; echo tags >trip/._1.jpg")
+	f := newFixture(t, "mkdir trip; echo photo >trip/1.jpg; echo tags | tee trip/._1.jpg ._trip")
 	for _, to := range []string{"", f.share + "/copy.jpg"} {
 		if err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/trip/1.jpg", To: to}); err != nil {
 			t.Fatal(err)
@@ -218,6 +218,13 @@ func TestRestore_FileBringsTheTagsOfAMac(t *testing.T) {
 	}
 	if got := f.shell(f.share, "cat trip/._1.jpg trip/1.jpg ._copy.jpg copy.jpg"); got != "tags photo tags photo" {
 		t.Errorf("restored %s", got)
+	}
+	for _, req := range []fileapi.RestoreFile{{Path: "photos/trip"}, {Path: "photos", Only: []string{"trip"}}} {
+		f.shell(f.share, "rm -rf trip ._trip")
+		err := f.restore(t.Context(), req)
+		if got := f.shell(f.share, "cat ._trip trip/._1.jpg"); err != nil || got != "tags tags" {
+			t.Errorf("%+v: restored %s, %v", req, got, err)
+		}
 	}
 }
 

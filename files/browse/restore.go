@@ -128,7 +128,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	case missingOnly:
 		err = r.restoreMissing(ctx, req)
 	case !req.DryRun && !isDone:
-		if err = r.restoreCompanions(ctx, journals.along); err == nil {
+		if err = r.restoreCompanions(ctx, append(journals.along, t.tagsFor(ctx, dest)...)); err == nil {
 			err = r.run(ctx)
 		}
 	}

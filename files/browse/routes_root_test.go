@@ -22,7 +22,8 @@ import (
 var accidents = flag.Int("browse.seeds", 3, "seeds of TestRestore_EveryRouteGivesTheSameTree")
 
 // describeTree prints each path with its owner and mode, and each file with its content, time and number of names.
-const describeTree = `find . -mindepth 1 -type d -printf '%p %U %m\n' -o -type f -printf '%p %U %m %n %T@ ' -exec cat {} ';' | sort | tr ' ' :`
+const describeTree = `find . -mindepth 1 -type d -printf '%p %U %m\n' -o \
+	-type f -printf '%p %U %m %n %T@ ' -exec cat {} ';' | sort | tr ' ' :`
 
 // accident is a folder whose files are deleted and moved at random, over several runs.
 type accident struct {

@@ -206,7 +206,7 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 		if err != nil {
 			return nil, err
 		}
-		origin := "the newest restore point"
+		origin := "the newest restore point that has each"
 		if file.At != "" {
 			origin = "the restore point of " + s.locale().When(list.At.TakenAt)
 		}

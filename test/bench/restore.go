@@ -227,8 +227,8 @@ func (r *restoreRig) measurePeer(ctx context.Context) (restoreCost, error) {
 		})
 	}
 	restic := func(ctx context.Context, args ...string) error {
-		common := []string{"--quiet", "--retry-lock", "1m", "--repo", r.location(), "--password-file", r.keyFile(),
-			"--cache-dir", filepath.Join(r.from.config.Dir, "restic")}
+		cache := filepath.Join(r.from.config.Dir, "restic")
+		common := []string{"--quiet", "--retry-lock", "1m", "--repo", r.location(), "--password-file", r.keyFile(), "--cache-dir", cache}
 		if out, err := r.netns.command(ctx, "restic", append(common, args...)...).CombinedOutput(); err != nil {
 			return fmt.Errorf("restic %v: %w: %s", args, err, out)
 		}

@@ -58,7 +58,7 @@ func playRestoreDeletedFile(t *testing.T, checkPage pageCheck) {
 	page.toggle("Select scans/2026/passport.pdf")
 	page.toggle("Select scans/2026/visa.pdf")
 	page.click("Restore selected")
-	page.waitForText("from the restore point of")
+	page.waitForText("from the newest restore point that has each")
 	page.submit("Restore")
 	page.waitForText("Restored 2 of 2 items")
 	a.wantFile(t, "documents/scans/2026/passport.pdf", "scanned")

@@ -179,6 +179,22 @@ func TestAlarm_ReturnsAfterTheUndoOfItsRollback(t *testing.T) {
 	})
 }
 
+//test:full
+func TestAlarm_AboutOneFolderReturnsAfterTheUndoOfAWholeRollback(t *testing.T) {
+	withHomes(t, func(a, _ *meshtest.Member) {
+		save(a, "homes", encrypted("pc", 0, 60))
+		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
+		save(a, "homes", nil)
+		a.Succeeds(a.TryRollback(control.Rollback{Shares: []string{"homes"}, Undo: true}))
+		save(a, "homes", nil)
+		a.Cluster.Advance(time.Hour)
+		wantWords(t, massChangeOn(a).Text.String(), ransomware)
+		_, err := a.TryRestore(control.RestoreShare{Share: "homes", As: "again"})
+		a.Check(err)
+		wantFiles(a, "again", letters("pc", 0, 60, "first"))
+	})
+}
+
 func TestVerdict_AsksAboutAChangeWithoutEvidence(t *testing.T) {
 	withHomes(t, func(a, _ *meshtest.Member) {
 		save(a, "scans", letters("inbox", 0, 30, "second"))

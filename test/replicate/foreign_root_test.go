@@ -81,7 +81,8 @@ func TestFirstRun_AlarmsAboutLossSinceSnapshotOfAnotherTool(t *testing.T) {
 				lab.MustRun(t, "btrfs", "subvolume", "delete", path)
 			}
 
-			if changes := a.Must(strings.Fields(strings.TrimPrefix(alarm.Hints[1].String(), "sudo btrmesh "))...); !strings.Contains(changes, "doc20") {
+			diff := strings.Fields(strings.TrimPrefix(alarm.Hints[1].String(), "sudo btrmesh "))
+			if changes := a.Must(diff...); !strings.Contains(changes, "doc20") {
 				t.Errorf("the second hint does not show the changes: %s", changes)
 			}
 			restore := strings.Fields(strings.TrimPrefix(alarm.Hints[2].String(), "sudo btrmesh "))

@@ -53,6 +53,9 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, planned
 // noticeFolderReturn corrects v if the change since previous has brought back the folder of an earlier alarm. Snapshots do not
 // declare the rollback of a folder.
 func (c comparison) noticeFolderReturn(ctx context.Context, v verdict, previous baseline) (verdict, error) {
+	if declaresReturn(c.snap, c.earlier) { // the history shows that, and also its undo
+		return v, nil
+	}
 	alarm := slices.IndexFunc(v.pins, newPin.isAlarm)
 	mayHaveReturned := func(earlier newPin) bool {
 		hasFolder := earlier.Traces.IsConfined && earlier.Traces.Folder != "" && !earlier.Returned && !earlier.Routine
