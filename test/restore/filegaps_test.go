@@ -81,6 +81,19 @@ func TestFile_ListsSayWhetherAGapMatters(t *testing.T) {
 	})
 }
 
+//test:full
+func TestFile_LookupDoesNotWaitForAnOfflineMember(t *testing.T) {
+	withOfflineHistory(t, func(a, _ *meshtest.Member, _ string) {
+		began := time.Now() // in virtual time
+		ctx, silent := problem.WithSilences(a.Ctx())
+		_, err := a.FileVersions(ctx, fileapi.FileRequest{Path: "photos/one"})
+		a.Check(err)
+		if waited := time.Since(began); waited > time.Second/2 || len(silent()) != 1 {
+			a.T.Errorf("the lookup took %s, and has the gaps %+v", waited, silent())
+		}
+	})
+}
+
 //test:race
 func TestFile_PlaceWithoutReplicaIsNoGap(t *testing.T) {
 	meshtest.PairWithTask(t, meshtest.Daily, func(_ *meshtest.Cluster, a, b *meshtest.Member, _ string) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"btrmesh/mesh/core/control"
+	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/lab"
 )
 
@@ -29,6 +30,33 @@ func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 		lab.WantIncrement(t, source, target, task, share)
 		lab.Outcomes(source, target, task, "photos@"+source.Name)
 	}
+}
+
+//test:full
+func TestRelease_SuppliesMissingFiles(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "new", "old")
+	current, old := l.Nodes[0], l.Nodes[1]
+	share := current.Share("photos")
+	current.Start()
+	old.StartRelease(lab.PreviousRelease())
+	lab.Pair(current, old)
+	current.InPool(`cd photos; mkdir -p a/b; seq 9999 | tee top a/one a/b/two; ln a/one a/link; ln -s top symlink; chown 7:8 a/b`)
+	want := lab.DigestOf(t, share+"/a")
+	current.Must("task", "add", "photos", "--to", "old", "--every", "1h", "--keep-source", "1")
+	current.Must("sync")
+	current.InPool(`rm -r photos/a photos/top photos/symlink`)
+	current.Must("sync")
+	current.Eventually(lab.Patience, "the source prunes", func() bool {
+		all, err := current.Pool.Snapshots(t.Context())
+		return err == nil && len(all) == 1
+	})
+
+	current.Must("restore", "photos")
+	if diff := btrfstest.Diff(want, lab.DigestOf(t, share+"/a")); diff != "" {
+		t.Error(diff)
+	}
+	current.InPool(`cmp photos/symlink photos/a/one`)
 }
 
 //test:full
