@@ -23,6 +23,8 @@ type TaskChange struct {
 	Parts   *tasks.PartsChange // nil unless it includes other parts
 	Edit    *tasks.Edited      // nil unless settings change
 	Enabled *bool              // nil unless the task is switched on or off
+
+	hasNested bool // the share of New has nested subvolumes
 }
 
 // existingTasks finds stored tasks by their share.
@@ -87,7 +89,7 @@ func (p *planner) findNewParts(ctx context.Context) error {
 	for _, s := range p.steps {
 		planned = append(planned, s.change.Task.changed()...)
 	}
-	if !slices.ContainsFunc(planned, func(t state.Task) bool { return t.Scope != task.Alone }) {
+	if !slices.ContainsFunc(p.steps, step.mayAddParts) { // finding them reads the pools
 		return nil
 	}
 	parts, err := p.Policies.NewParts(ctx, planned...)
@@ -103,6 +105,15 @@ func (p *planner) findNewParts(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// mayAddParts reports whether s makes a task include nested subvolumes.
+func (s step) mayAddParts() bool {
+	c := s.change.Task
+	if c != nil && c.Added {
+		return c.hasNested && c.New.Scope != task.Alone
+	}
+	return c != nil && c.Parts != nil && c.Parts.New.Scope != task.Alone
 }
 
 // changed returns the tasks that c adds or gives other parts, the outermost first. c may be nil.
@@ -149,7 +160,7 @@ func (p *planner) planTask(ctx context.Context, r resolvedTask) (step, error) {
 	if err := t.Parts.Check(added); err != nil {
 		return step{}, err
 	}
-	change := TaskChange{Name: added.Name, Added: true, New: added}
+	change := TaskChange{Name: added.Name, Added: true, New: added, hasNested: len(ends.Share.Nested) > 0}
 	return step{
 		claims: []claim{
 			{kind: "task", name: added.Name},
