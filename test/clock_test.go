@@ -58,7 +58,7 @@ var systemClockUsers = map[string][]string{
 	"node.go":                           {"newNode"},
 	"cluster/peers/nat.go":              {"ReverseNATLinks"},
 	"cluster/peers/pace.go":             {"isTarget"},
-	"cluster/peers/peers.go":            {"Absence", "markOnline", "HearRejection"},
+	"cluster/peers/peers.go":            {"Absence", "IsKnownOffline", "markOnline", "HearRejection"},
 	"cluster/peers/liveness.go":         {"WatchPeers", "pollAll"},
 	"cluster/peers/starved.go":          {"WasStarved"},
 	"cluster/peers/query.go":            {"try", "refreshInfo", "answered"},

@@ -54,9 +54,9 @@ func (r *restoring) boundariesOf(parts []*part) (paths []string) {
 	for _, p := range parts {
 		paths = append(paths, p.Path)
 	}
-	outer := r.history.share
+	top := r.history.share.Dir
 	for _, s := range r.browser.Shares {
-		if rel, isInside := filetree.Rel(outer.Path, s.Path); isInside && rel != "." && s.Family == outer.Family && outer.Path != "" {
+		if rel, isInside := filetree.Rel(top, s.Dir); isInside && rel != "." && top != "" {
 			paths = append(paths, rel)
 		}
 	}

@@ -19,7 +19,6 @@ import (
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/warncode"
-	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/text/apiview"
@@ -225,8 +224,8 @@ func (a *API) verdict(checked warning.Result, st control.Status, shares []contro
 	isHandedOver := func(c control.Condition) bool { return c.Code == warncode.ShareHandedOver }
 	if len(assessed) == 0 && slices.ContainsFunc(checked.Conditions, isHandedOver) {
 		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
-		hasLeftTop := func(t inventory.Task) bool { return t.ShareName == btrfs.TopName && t.Phase.InHandover() }
-		if slices.ContainsFunc(a.svc.Inventory.Current().Tasks(), hasLeftTop) { // it stays writable
+		hasLeftTop := func(m sharetree.Move) bool { return m.ShareName == btrfs.TopName }
+		if slices.ContainsFunc(sharetree.Of(a.svc.Inventory.Current()).Moves(), hasLeftTop) { // it stays writable
 			v.Text = "the replicated shares must not be changed until a failover or failback completes their handover"
 		}
 	}
