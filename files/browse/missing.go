@@ -82,8 +82,8 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	f.created = map[string]bool{}
 	f.waiting = map[string]found{}
 	f.pending = newPending()
-	f.selectPaths()
 	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
+	f.selectPaths()
 	h := r.history
 	snapshots := h.currentSince(r.status.SinceAt, h.finishedSnapshots())
 	if req.At != "" {
