@@ -27,6 +27,8 @@ type LossRequest struct {
 	// SampleBytes, unless it is zero, asks to examine some of the lost files for signs of encryption, if there are at least
 	// SampleFrom. It limits the file data that is read for that, in pages of 4 KiB.
 	SampleBytes, SampleFrom int64
+
+	ListsGone bool // see Losses.Gone
 }
 
 // Watches reports whether the file at a path can be lost: it is in no recycle bin, and some place keeps it. isCache reports
@@ -51,6 +53,8 @@ type Losses struct {
 	Lost int64
 	// Sample is zero unless the files were examined. With CountRequest.Folder, its paths are relative to that folder.
 	Sample scramble.Finding
+	// Gone lists the lost files that were not rewritten in place, up to MaxListedFiles. It needs LossRequest.ListsGone.
+	Gone []FileRef
 }
 
 // CountLosses is like [Pool.CountChanges], but also counts and samples the lost files in the same pass. It also reads a
@@ -81,7 +85,7 @@ func (p *Pool) CountLosses(ctx context.Context, r LossRequest) (_ Losses, err er
 	if err := c.compare(ctx, r.CountRequest, beforeInfo, afterInfo); err != nil {
 		return Losses{}, err
 	}
-	losses := Losses{Changes: c.Changes, Lost: int64(len(l.lost))}
+	losses := Losses{Changes: c.Changes, Lost: int64(len(l.lost)), Gone: l.gone}
 	if r.SampleBytes > 0 && losses.Lost >= r.SampleFrom {
 		losses.Sample, err = l.sample.Examine(ctx, l.before, l.after, r.SampleBytes)
 	}
@@ -93,7 +97,8 @@ func (p *Pool) CountLosses(ctx context.Context, r LossRequest) (_ Losses, err er
 type lossCounter struct {
 	request       LossRequest
 	before, after sampledTree
-	lost          map[uint64]bool           // by inode of before
+	lost          map[uint64]bool // by inode of before
+	gone          []FileRef
 	replaced      struct{ old, now uint64 } // the last result of replacementOf
 
 	sample  *scramble.Sample
@@ -139,6 +144,9 @@ func (l *lossCounter) unlinked(ctx context.Context, name fstree.EntryName, old, 
 		return err
 	}
 	l.lost[old.Number] = true
+	if l.request.ListsGone && len(l.gone) < MaxListedFiles {
+		l.gone = append(l.gone, refOf(old))
+	}
 	return l.sampleUnlinked(name, old)
 }
 

@@ -14,6 +14,8 @@ import (
 // Batch adds many entries to a directory that exists, and replaces nothing. It flushes each file system twice: once before
 // the entries get their names, and once afterwards. The caller must call Close.
 type Batch struct {
+	Record Recorder
+
 	base *Destination
 	// keepsTime selects the existing directories whose times must not change. Like all paths of a Batch, its argument is
 	// relative to base.
@@ -28,6 +30,7 @@ type Batch struct {
 type host struct {
 	*Destination
 	restoreTime func() error
+	hasGrown    bool // an entry was added directly to it
 }
 
 type batchTree struct {
@@ -74,22 +77,27 @@ func (b *Batch) host(dir string) (*host, error) {
 		dest.Close()
 		return nil, &fs.PathError{Op: "open", Path: dir, Err: fs.ErrNotExist}
 	}
-	restoreTime, err := b.saveTime(dest.node.dir, dir)
+	restoreTime, err := saveTime(dest.node.dir, dir)
 	if err != nil {
 		dest.Close()
 		return nil, err
 	}
 	dest.stagedBy = b.base.stagedBy
 	dest.stagedAt = path.Join(b.base.stagedAt, dir)
-	b.hosts[dir] = &host{dest, restoreTime}
+	b.hosts[dir] = &host{Destination: dest, restoreTime: restoreTime}
 	return b.hosts[dir], sweepStaging(dest.node.dir)
 }
 
-// saveTime returns a function that gives a directory its present times again, if it is to keep them.
+// saveTime is like the function, but does nothing unless the directory is to keep its times.
 func (b *Batch) saveTime(dir *os.File, name string) (restore func() error, _ error) {
 	if !b.keepsTime(name) {
 		return func() error { return nil }, nil
 	}
+	return saveTime(dir, name)
+}
+
+// saveTime returns a function that gives a directory its present times again.
+func saveTime(dir *os.File, name string) (restore func() error, _ error) {
 	st, err := node{dir, "."}.stat()
 	if err != nil {
 		return nil, &fs.PathError{Op: "stat", Path: name, Err: err}
@@ -130,6 +138,9 @@ func (b *Batch) Commit(flagger *Flagger) (omitted []string, _ error) {
 		return nil, err
 	}
 	for _, t := range b.finished() {
+		if err := b.Record.tree(t.staging.content(), t.at); err != nil {
+			return nil, err
+		}
 		f := filler{batch: b, tree: t, wasPresent: map[string]bool{}}
 		if err := f.fillDir(t.staging.content(), t.dest.node, "."); err != nil {
 			return nil, err
@@ -209,10 +220,20 @@ func (b *Batch) link(l batchLink) error {
 	if err != nil {
 		return err
 	}
+	if b.Record != nil {
+		b.Record([]Created{createdOf(l.name, st)})
+	}
 	if err := unix.Linkat(unix.AT_FDCWD, procPath(file), fd(dir), path.Base(l.name), unix.AT_SYMLINK_FOLLOW); err != nil {
 		return err
 	}
 	return restoreTime()
+}
+
+// noteAdded records that a path has got its name.
+func (b *Batch) noteAdded(name string) {
+	if at := b.hosts[path.Dir(name)]; at != nil {
+		at.hasGrown = true
+	}
 }
 
 func (b *Batch) removeStaging() error {
@@ -221,8 +242,10 @@ func (b *Batch) removeStaging() error {
 		failures = append(failures, t.Close())
 	}
 	if len(b.trees) > 0 {
-		for _, at := range b.hosts {
-			failures = append(failures, at.restoreTime())
+		for dir, at := range b.hosts {
+			if !at.hasGrown || b.keepsTime(dir) {
+				failures = append(failures, at.restoreTime())
+			}
 		}
 	}
 	b.trees = nil
@@ -277,6 +300,9 @@ func (f *filler) fillDir(staged, live node, name string) error {
 
 func (f *filler) fill(staged, live node, name string) error {
 	err := rename(staged, live, false)
+	if err == nil {
+		f.batch.noteAdded(path.Join(f.tree.at, name))
+	}
 	if !errors.Is(err, fs.ErrExist) {
 		return err
 	}

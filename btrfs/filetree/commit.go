@@ -17,6 +17,11 @@ import (
 // for conflicts before it changes anything.
 func (w *Writer) Commit() error {
 	staged, live := w.staging.content(), w.dest.node
+	if !w.dest.Exists {
+		if err := w.Record.tree(staged, "."); err != nil {
+			return err
+		}
+	}
 	if !w.dest.IsDir {
 		if err := live.checkSaved(live.name, w.SavedAt); err != nil {
 			return err

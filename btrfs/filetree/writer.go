@@ -31,6 +31,8 @@ type Writer struct {
 	// SavedAt is the FileTime at which the destination was saved in a snapshot. Unless it is zero, Commit refuses to replace
 	// a file that may have later writes, with ErrUnsaved.
 	SavedAt time.Time
+	// Record gets the entries of a tree whose destination does not exist. Their paths are relative to the root of the tree.
+	Record Recorder
 
 	dest    *Destination
 	root    Entry

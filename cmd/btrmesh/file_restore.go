@@ -39,6 +39,33 @@ func (s *session) restorePath() error {
 	return s.restoreFile(req, restoreFromDisk)
 }
 
+// undoRestore reverses the last restore at the path that the command line names.
+func (s *session) undoRestore() error {
+	req := fileapi.UndoRestore{Path: apiPath(s.arg(0)), Cwd: workingDir(), DryRun: s.dry.DryRun}
+	a, err := call(s, control.RouteFileUndo, req)
+	if err != nil {
+		return err
+	}
+	if s.json {
+		return s.raw(a.Raw)
+	}
+	r := a.Value
+	headline := say.RestoreUndone(r, req.DryRun, s.Moment)
+	switch {
+	case r.RemovedFiles == 0:
+		headline += "."
+	case req.DryRun:
+		headline += " (nothing changed):"
+	default:
+		headline = "✓ " + headline + ":"
+	}
+	lines := append([]string{headline}, pathLines("  ", r.Removed, r.RemovedFiles)...)
+	if r.KeptFiles > 0 {
+		lines = append(lines, detail("kept", say.FilesKept(r)))
+	}
+	return s.block(lines...)
+}
+
 func (s *session) restoreFile(req fileapi.RestoreFile, fromDisk diskHandler[fileapi.RestoreFile, fileapi.FileRestore]) error {
 	progress := restoreProgress{session: s}
 	err := followOrRead(s, control.RouteFileRestore, fromDisk, req, progress.update)
@@ -100,8 +127,8 @@ func restoreNotes(r fileapi.FileRestore) (lines []string) {
 	if r.CanRollBack {
 		lines = append(lines, detail("hint", say.RemoveLeft(r).String()))
 	}
-	if r.SavedSnapshot != "" {
-		lines = append(lines, detail("undo", say.UndoRestore(r).String()))
+	if undo := say.UndoRestore(r); !undo.IsZero() {
+		lines = append(lines, detail("undo", undo.String()))
 	}
 	return append(lines, each(phrase.Strings(r.Warnings), func(w string) string { return detail("warning", w) })...)
 }

@@ -51,6 +51,7 @@ var idleFlags = []struct {
 	{"recover", codelessMode, []namedFlag{flagAt}},
 	{"replica list", modeWith(flagFromDisk), []namedFlag{flagOn}},
 	{"restore", backupMode, []namedFlag{flagPool}},
+	{"restore", modeWith(flagUndo), []namedFlag{flagAllowMissing, flagSkipDamaged, flagNoLimit}},
 	{"restore", modeWith(flagTest), []namedFlag{flagPool}},
 	{"verify", modeWith(flagCancel), []namedFlag{flagDeep, flagNoNested}},
 	{"service off", anyMode, []namedFlag{flagNow}},

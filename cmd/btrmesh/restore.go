@@ -23,6 +23,7 @@ func restoreCommand() command {
 			flagForce.define("with --overwrite, replace a file even if it is open, cannot be saved first or is the newest version"),
 			flagSinceTime.define("in a folder, restore only the files that were deleted since `TIME`"),
 			flagSkipMoved.defineTrue("in a folder, leave out the files that were only moved or renamed"),
+			flagUndo.define("remove the files that the last restore added there, unless they have changed"),
 			flagAs.define("restore a whole share as the new share `NAME`"),
 			flagPool.define("`POOL` of that share, if there is a choice"),
 			flagTest.define("restore a whole share out of sight, read it and delete it"),
@@ -32,12 +33,13 @@ func restoreCommand() command {
 			summary: "Bring back a file, the missing files of a folder, or a whole share",
 			details: "In a folder or share that exists, it restores only the missing files, each in its newest version " +
 				"unless you give --at. It leaves out states that a rollback rejected, and outdated database journals. " +
-				"With --since, earlier deletions stay deleted. It saves the present state first and prints how to undo. " +
+				"With --since, earlier deletions stay deleted. It can be undone for 7 days. " +
 				"With --as or --test, PATH is a share or a replica, and the default is its newest intact snapshot in any place. " +
 				"To return a whole folder or share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
 			examples: []string{
 				"sudo btrmesh restore /tank/photos --since yesterday",
 				"sudo btrmesh restore /tank/photos/2026",
+				"sudo btrmesh restore /tank/photos --undo",
 				"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
 				"sudo btrmesh restore photos --from /mnt/usb/vault --to rescued",
 				"sudo btrmesh restore photos --as photos-restored",
@@ -50,6 +52,13 @@ func restoreCommand() command {
 func runRestore(s *session) error {
 	if err := s.rejectEmpty(flagAt, flagTo, flagSinceTime, flagAs, flagPool); err != nil {
 		return err
+	}
+	if s.has(flagUndo) {
+		choices := []namedFlag{flagAt, flagTo, flagOverwrite, flagForce, flagSinceTime, flagAs, flagPool, flagTest}
+		if slices.ContainsFunc(choices, s.uses) || s.readsBackup() {
+			return problem.Usage("--undo reverses the last restore on this appliance, so it takes only a path.")
+		}
+		return s.undoRestore()
 	}
 	if !s.given(flagAs) && !s.has(flagTest) {
 		if s.given(flagPool) {

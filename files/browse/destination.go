@@ -116,6 +116,12 @@ func visiblePath(typed, usual string) string {
 }
 
 func (b *Browser) openDestination(name string) (destination, error) {
+	dest, err := b.findDestination(name)
+	return dest, dest.explain(err)
+}
+
+// findDestination is like openDestination, but returns the errors of the file system as they are.
+func (b *Browser) findDestination(name string) (destination, error) {
 	dest, base := destination{name: shell.EscapePath(name)}, b.baseOf(name)
 	switch {
 	case base == "" && !b.Root:
@@ -126,12 +132,12 @@ func (b *Browser) openDestination(name string) (destination, error) {
 	base = cmp.Or(base, "/")
 	dir, err := b.openBase(base)
 	if err != nil {
-		return dest, dest.explain(err)
+		return dest, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	rel, _ := filetree.Rel(base, name)
 	dest.Destination, err = filetree.OpenDestination(dir, rel)
-	return dest, dest.explain(err)
+	return dest, err
 }
 
 // openBase opens a pool or live share. The users of an enclosing share could have replaced the

@@ -79,7 +79,7 @@ func (t tree) withEarlier(ctx context.Context, q earlierQuery) (tree, error) {
 			}
 		}
 	}
-	t.history.needAll()
+	t.history.needSince(q.since)
 	return t, nil
 }
 

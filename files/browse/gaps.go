@@ -4,13 +4,15 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/problem"
 )
 
 // A location that was not searched is always reported. It makes an answer incomplete only if it may have a
-// snapshot that would change that answer, and is not excused.
+// snapshot that would change that answer. One with an excuse stops nothing; see Excuse.
 
 // ErrNoReplica is the answer of a location that has no snapshots of a share.
 var ErrNoReplica = errors.New("it has no replica of this share")
@@ -23,11 +25,16 @@ func (l *Location) mayHideSnapshots() bool {
 // need records that a location which was not searched may change the answer.
 func (l *library) need(at Location) {
 	l.needsLate = l.needsLate || at.isLate()
-	if at.Excused {
-		l.excused[at.String()] = true
+	if at.Excuse != NoExcuse {
+		l.excused[at.String()] = at.Excuse
 	} else {
 		l.hiding[at.String()] = true
 	}
+}
+
+// awaitsPlace reports whether a location that is away on purpose may change the answer.
+func (l *library) awaitsPlace() bool {
+	return slices.Contains(slices.Collect(maps.Values(l.excused)), Away)
 }
 
 // excusedWarnings names the excused locations that may change the answer.
@@ -40,10 +47,13 @@ func (l *library) excusedWarnings() []string {
 }
 
 // needAll records that the answer depends on every snapshot of the shares that have been listed.
-func (h *history) needAll() {
+func (h *history) needAll() { h.needSince(time.Time{}) }
+
+// needSince is like needAll for the snapshots that were still the newest state at or after a time.
+func (h *history) needSince(since time.Time) {
 	h.library.needLate()
 	for _, at := range h.holders {
-		if at.mayHideSnapshots() {
+		if at.mayHideSnapshots() && !h.library.isOutdatedBy(at.Location, h.share, since) {
 			h.library.need(at.Location)
 		}
 	}
@@ -52,11 +62,24 @@ func (h *history) needAll() {
 	}
 	for _, s := range h.library.shelves {
 		for _, l := range s.listings {
-			if l.mayHideSnapshots() {
+			if l.mayHideSnapshots() && !h.library.isOutdatedBy(l.Location, s.share, since) {
 				h.library.need(l.Location)
 			}
 		}
 	}
+}
+
+// isOutdatedBy reports whether another place has a whole state of a share from before a time that is no older than all
+// snapshots in a location. Each file of those is then in that state too, or was gone by that time.
+func (l *library) isOutdatedBy(at Location, share Share, since time.Time) bool {
+	known := l.shelves[share.Addresses[0]]
+	if known == nil || at.Extent.TakenAt.IsZero() || at.isLate() {
+		return false
+	}
+	return slices.ContainsFunc(known.merged, func(s model.Snapshot) bool {
+		isWhole := s.Provenance.Ignored.IsZero() && !s.Provenance.Unfinished && !known.rejected[s.Origin]
+		return isWhole && !s.Taken.Before(at.Extent.TakenAt) && !s.Taken.After(since)
+	})
 }
 
 // needSnapshot records that the answer depends on s, which may have been listed but not read.

@@ -58,3 +58,38 @@ func TestRestore_ReportsPlaceThatMayHaveNewerVersion(t *testing.T) {
 		})
 	}
 }
+
+func TestRestore_PlaceThatIsAwayCountsIfItCouldChangeTheResult(t *testing.T) {
+	leftOnDayOne := Extent{Newest: []btrfs.UUID{{1}}, TakenAt: december(1)}
+	for name, test := range map[string]struct {
+		excuse Excuse
+		req    fileapi.RestoreFile
+		fails  bool
+	}{
+		"nothing is missing here":        {Away, fileapi.RestoreFile{Path: "photos/whole"}, true},
+		"missing files":                  {Away, fileapi.RestoreFile{Path: "photos"}, true},
+		"a deleted folder":               {Away, fileapi.RestoreFile{Path: "photos/gone"}, true},
+		"deletions since it was there":   {Away, fileapi.RestoreFile{Path: "photos", Since: "2026-12-01 11:30"}, true},
+		"later deletions":                {Away, fileapi.RestoreFile{Path: "photos", Since: "2026-12-01 13:00"}, false},
+		"later deletions, and it is off": {NoExcuse, fileapi.RestoreFile{Path: "photos", Since: "2026-12-01 13:00"}, false},
+		"a named snapshot":               {Away, fileapi.RestoreFile{Path: "photos/gone", At: "20261201T120000Z"}, false},
+		"the place of an archived task":  {Retired, fileapi.RestoreFile{Path: "photos"}, false},
+		"a time after it left":           {Away, fileapi.RestoreFile{Path: "photos/gone", At: "2026-12-01 13:00"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, "mkdir whole gone; echo 1 >gone/file", "mkdir whole")
+			f.shell(f.share, "mkdir whole")
+			online := f.Shares[0].Locations
+			f.Shares[0].Locations = func(ctx context.Context) []Location {
+				return append(online(ctx), Location{Appliance: "nas-a", Pool: "usb", Err: errors.New("away"), Extent: leftOnDayOne, Excuse: test.excuse})
+			}
+			err := f.restore(t.Context(), test.req)
+			if (err != nil) != test.fails || (err != nil && problem.AsError(err).Code != problem.CodeRestoreIncomplete) {
+				t.Errorf("error: %v", err)
+			}
+			if test.req.Path != "photos/whole" {
+				f.shell(f.share, "cat gone/file")
+			}
+		})
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
+	"btrmesh/files/receipt"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/phrase"
@@ -42,9 +43,7 @@ type Browser struct {
 
 	// Save keeps the present state of an absolute path in a snapshot, and returns its name. It may be nil.
 	Save func(ctx context.Context, path string) (string, error)
-	// SaveUnsent is like Save, but starts no run, after which a target would prune snapshots that are yet to be read.
-	SaveUnsent func(ctx context.Context, path string) (string, error)
-	// CheckSaved fails unless the snapshots that Save and SaveUnsent take have the entry at an absolute path. It may be nil.
+	// CheckSaved fails unless the snapshots that Save takes have the entry at an absolute path. It may be nil.
 	CheckSaved func(path string) error
 	// Hold keeps retention from deleting the local snapshots that are listed afterwards. It may be nil.
 	Hold func()
@@ -53,6 +52,10 @@ type Browser struct {
 	SaveResult func(ctx context.Context, path string) error
 	// Saved reports whether a listed snapshot was recently taken only by Save or SaveResult. It may be nil.
 	Saved func(origin btrfs.UUID) bool
+
+	// Receipts has those of earlier restores. Receipt, which may be nil, gets the entries that this browser's restores create.
+	Receipts receipt.Store
+	Receipt  *receipt.Writer
 
 	// Batch lists the restores to their original places that the caller performs in a row. A database and its journal
 	// may be two of them.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"path"
 	"slices"
-	"sync"
 	"syscall"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
+	"btrmesh/files/receipt"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
@@ -39,7 +39,7 @@ type refilling struct {
 	spelling   *spelling // of the destination
 	boundaries []string  // see boundariesOf
 
-	save func() error // keeps the state before the first change
+	continued []receipt.Entry // see beginReceipt
 
 	// passed has the paths of the share that were dealt with but are still missing, and where each was seen.
 	passed    map[string]*snapshot
@@ -64,7 +64,7 @@ type refilling struct {
 
 // restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
 // given, those of all snapshots that no rollback has rejected.
-func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile) (err error) {
+func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile, continued []receipt.Entry) (err error) {
 	defer func() { err = r.finishFlags(err) }()
 	dir, err := r.dest.OpenDir()
 	if err != nil {
@@ -82,7 +82,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 	f.created = map[string]bool{}
 	f.waiting = map[string]found{}
 	f.pending = newPending()
-	f.save = sync.OnceValue(func() error { return r.saveBeforeRefill(ctx) })
+	f.continued = continued
 	f.selectPaths()
 	h := r.history
 	snapshots := h.currentSince(r.status.SinceAt, h.finishedSnapshots())
@@ -117,7 +117,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req fileapi.RestoreFile)
 		f.warn(h.becameDirectory(p))
 	}
 	if req.At == "" && len(req.Only) == 0 {
-		h.needAll()
+		h.needSince(r.status.SinceAt)
 	}
 	return f.finish()
 }

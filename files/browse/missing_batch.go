@@ -38,6 +38,13 @@ type walk struct {
 
 func (f *refilling) newWalk(h *history, at string, snapshots []*snapshot) *walk {
 	w := &walk{at: at, links: newLinkFinder(h), unseen: math.MaxInt}
+	for _, e := range f.continued {
+		rel, isInside := filetree.Rel(f.dest.name, e.Path)
+		name, isInSubvolume := filetree.Rel(at, path.Join(f.history.path, shell.UnescapePath(rel)))
+		if isInside && isInSubvolume && !e.IsDir {
+			w.links.addRestored(name, e.Created)
+		}
+	}
 	isVisited := map[*snapshot]bool{}
 	for _, s := range snapshots {
 		isVisited[s] = true
@@ -166,9 +173,6 @@ func (f *refilling) flush(ctx context.Context) error {
 			f.created[name] = true
 		}
 	}
-	if err := f.save(); err != nil {
-		return err
-	}
 	isOmitted, err := f.writeBatch(ctx, batch.plan)
 	if err != nil {
 		return err
@@ -195,6 +199,7 @@ func (f *refilling) flush(ctx context.Context) error {
 func (f *refilling) writeBatch(ctx context.Context, batch plan) (isOmitted map[string]bool, err error) {
 	a := newAdding(batch, f.dest.Destination, f.history.path, func(dir string) bool { return f.created[dir] })
 	defer func() { err = errors.Join(err, a.Close()) }()
+	a.Record = f.browser.recorderAt(f.dest.name)
 	one := f.begin(tree{}, f.dest)
 	one.accept.damage = true
 	isOmitted = map[string]bool{}

@@ -15,7 +15,6 @@ func (f *refilling) selectPaths() {
 	if len(f.req.Only) == 0 {
 		return
 	}
-	f.save = func() error { return nil } // like a single file, it replaces nothing and adds no restore point
 	var spots []filetree.Spot
 	for _, rel := range f.req.Only {
 		spots = append(spots, filetree.Spot{Path: path.Join(f.history.path, shell.UnescapePath(rel)), Below: true})

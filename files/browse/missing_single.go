@@ -108,9 +108,6 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 	case f.req.DryRun:
 		return nil
 	}
-	if err := f.save(); err != nil {
-		return err
-	}
 	one := f.begin(t, dest)
 	if err := one.run(ctx); err != nil {
 		return err

@@ -54,7 +54,7 @@ func TestRestore_MissingDoesNotFollowLinks(t *testing.T) {
 	if got := f.shell(f.dir, listFiles); err != nil || got != "./outside/file=private ./tank/photos/filed=mine ./tank/photos/gone=old" {
 		t.Errorf("files: %s; error: %v", got, err)
 	}
-	if len(result.Warnings) != 3 || result.MissingPaths != 1 { // one says that the fixture saves no state
+	if len(result.Warnings) != 2 || result.MissingPaths != 1 {
 		t.Errorf("result: %+v", result)
 	}
 }

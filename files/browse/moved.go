@@ -56,7 +56,11 @@ func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing
 	destinations := h.presentNames(ctx, present, files, arrived)
 	deleted := seq.Filter(files, func(s sighting) bool { return destinations[s.Entry.Path] == "" })
 	outsideBins := seq.Filter(deleted, func(s sighting) bool { return !recyclebin.Contains(s.Entry.Path) })
-	maps.Copy(destinations, h.laterNames(ctx, deleted, slices.Concat(outsideBins, arrived)))
+	elsewhere, err := h.deletedElsewhere(ctx, present, deleted)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(destinations, h.laterNames(ctx, deleted, slices.Concat(outsideBins, elsewhere, arrived)))
 	h.dropOldLinks(ctx, destinations, files)
 	followMoves(destinations)
 	return destinations, nil
@@ -88,10 +92,8 @@ func (h *history) presentNames(ctx context.Context, present *snapshot, files, ar
 
 // arrivals returns the files of the present state that look like a missing one, and whose names may be newer than that.
 func (h *history) arrivals(ctx context.Context, present *snapshot, missing []sighting) ([]sighting, error) {
-	looks := map[fileLook]bool{}
 	oldest := missing[0].snapshot
 	for _, s := range missing {
-		looks[lookOf(s.Match)] = true
 		if s.snapshot.age > oldest.age {
 			oldest = s.snapshot
 		}
@@ -105,7 +107,16 @@ func (h *history) arrivals(ctx context.Context, present *snapshot, missing []sig
 	if present != newest {
 		spots = append(spots, h.scopeIn(ctx, top, Changed, present, newest)...)
 	}
-	c := h.cursorIn(filetree.NewScope(spots), filetree.Range{Dir: top, Recursive: true}, present)
+	return h.lookalikes(ctx, present, top, filetree.NewScope(spots), missing)
+}
+
+// lookalikes returns the files in a scope below top that a state has, and that look like a missing one.
+func (h *history) lookalikes(ctx context.Context, in *snapshot, top string, scope filetree.Scope, missing []sighting) ([]sighting, error) {
+	looks := map[fileLook]bool{}
+	for _, s := range missing {
+		looks[lookOf(s.Match)] = true
+	}
+	c := h.cursorIn(scope, filetree.Range{Dir: top, Recursive: true}, in)
 	c.query.Identify = true
 	var found []sighting
 	for ; len(found) < maxMovedPaths; c.advance() {

@@ -4,6 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"btrmesh/btrfs/snapshot/nesting"
+	"btrmesh/internal/seq"
 )
 
 // A file that moved and was then deleted is missing under each of its names. Only the last one counts as deleted. The earlier
@@ -22,16 +25,52 @@ func (h *history) laterNames(ctx context.Context, files, candidates []sighting) 
 	for _, s := range candidates {
 		byLook[lookOf(s.Match)] = append(byLook[lookOf(s.Match)], s)
 	}
+	names := map[string]string{}
+	for last, group := range byLastCopy(files) {
+		maps.Copy(names, h.namesAfter(ctx, last, group, byLook))
+	}
+	return names
+}
+
+func byLastCopy(files []sighting) map[snapshotCopy][]sighting {
 	groups := map[snapshotCopy][]sighting{}
 	for _, s := range files {
 		last := snapshotCopy{s.holder, s.snapshot}
 		groups[last] = append(groups[last], s)
 	}
-	names := map[string]string{}
-	for last, group := range groups {
-		maps.Copy(names, h.namesAfter(ctx, last, group, byLook))
+	return groups
+}
+
+// deletedElsewhere returns the candidates for laterNames that are outside the path of h, and missing too.
+func (h *history) deletedElsewhere(ctx context.Context, present *snapshot, files []sighting) ([]sighting, error) {
+	top := present.holders[0].shift.here // of its subvolume
+	if h.path == top {
+		return nil, nil
 	}
-	return names
+	var found []sighting
+	for last, group := range byLastCopy(files) {
+		later := h.snapshotsAfter(last)
+		if len(later) == 0 || later[0] == present {
+			continue
+		}
+		arrived, err := h.lookalikes(ctx, later[0], top, h.scopeIn(ctx, top, Missing, last.snapshot, later[0]), group)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, seq.Filter(arrived, func(s sighting) bool { return !nesting.Contains(h.path, s.Entry.Path) })...)
+	}
+	if len(found) == 0 {
+		return nil, nil
+	}
+	var paths []string
+	for _, s := range found {
+		paths = append(paths, s.Entry.Path)
+	}
+	remaining := h.keysIn(ctx, present.holders[0], present, paths)
+	return seq.Filter(found, func(s sighting) bool {
+		_, exists := remaining[s.Entry.Path]
+		return remaining != nil && !exists
+	}), nil
 }
 
 // namesAfter is like laterNames for the files that were last seen in one copy of a snapshot.

@@ -171,3 +171,17 @@ func TestList_CallsNothingMovedInACopyOfTheShare(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestRestore_FileThatMovedAndWasDeletedReturnsOnce(t *testing.T) {
+	l := newScopeLab(t)
+	l.shell(l.share, "mkdir old; echo 1 >old/lost; echo 22 >old/moved")
+	for _, step := range []string{"rm old/lost; mv old new", "rm new/moved"} {
+		l.replicate(l.target, l.source)
+		l.shell(l.share, step)
+	}
+	l.mustRestore(fileapi.RestoreFile{Path: "photos/old"})
+	l.mustRestore(fileapi.RestoreFile{Path: "photos/new"})
+	if got := l.shell(l.share, listFiles); got != "./new/moved=22 ./old/lost=1" {
+		t.Errorf("restored %s", got)
+	}
+}

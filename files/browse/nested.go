@@ -246,8 +246,5 @@ func (f *refilling) refillParentsOf(ctx context.Context, p *part) error {
 	if err := f.flush(ctx); err != nil {
 		return err
 	}
-	if err := f.save(); err != nil {
-		return err
-	}
 	return f.makeParentsOf(p, f.openLive)
 }

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"context"
+	"slices"
 
 	"btrmesh/btrfs/filetree"
 )
@@ -24,6 +25,30 @@ type linkFinder struct {
 	byInode map[snapshotInode]string         // the first name of each file that has several
 	alike   map[filetree.Metadata][]linkable // the first names
 	singles int                              // those in alike that had one name
+
+	restored map[restoredLook][]string // the files that an interrupted restore has created
+}
+
+type restoredLook struct{ size, modified int64 }
+
+// addRestored makes a file that an interrupted restore has created the first name of its hard links.
+func (l *linkFinder) addRestored(name string, c filetree.Created) {
+	look := restoredLook{c.Size, c.Modified}
+	l.restored[look] = append(l.restored[look], name)
+}
+
+func (l *linkFinder) amongRestored(ctx context.Context, seen sighting) string {
+	candidates := l.restored[restoredLook{seen.Entry.Size, seen.Entry.Modified.UTC().UnixNano()}]
+	if !seen.Entry.Linked || len(candidates) == 0 {
+		return ""
+	}
+	keys := l.history.keysIn(ctx, seen.holder, seen.snapshot, append(slices.Clip(candidates), seen.Entry.Path))
+	for _, name := range candidates {
+		if key, wasThere := keys[name]; wasThere && key == keys[seen.Entry.Path] {
+			return name
+		}
+	}
+	return ""
 }
 
 type snapshotInode struct {
@@ -38,7 +63,9 @@ type linkable struct {
 }
 
 func newLinkFinder(h *history) *linkFinder {
-	return &linkFinder{history: h, byInode: map[snapshotInode]string{}, alike: map[filetree.Metadata][]linkable{}}
+	return &linkFinder{
+		history: h, byInode: map[snapshotInode]string{}, alike: map[filetree.Metadata][]linkable{}, restored: map[restoredLook][]string{},
+	}
 }
 
 // find returns the link to an earlier name of a file. If there is none, it remembers this name and returns nil.
@@ -49,6 +76,9 @@ func (l *linkFinder) find(ctx context.Context, seen sighting) *hardLink {
 	first := l.byInode[snapshotInode{seen.snapshot, seen.inode()}]
 	if first == "" {
 		first = l.inOtherSnapshot(ctx, seen)
+	}
+	if first == "" {
+		first = l.amongRestored(ctx, seen)
 	}
 	if first == "" {
 		l.remember(seen)

@@ -11,11 +11,11 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/files/fileapi"
+	"btrmesh/files/receipt"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
 )
 
@@ -124,15 +124,20 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	if err := r.report(filetree.Totals{}); err != nil {
 		return err
 	}
+	var continued []receipt.Entry
+	if !req.DryRun {
+		continued = r.beginReceipt()
+	}
 	switch {
 	case missingOnly:
-		err = r.restoreMissing(ctx, req)
+		err = r.restoreMissing(ctx, req, continued)
 	case !req.DryRun && !isDone:
 		if err = r.restoreCompanions(ctx, append(journals.along, t.tagsFor(ctx, dest)...)); err == nil {
 			err = r.run(ctx)
 		}
 	}
 	r.saveResult(ctx)
+	r.reportReceipt()
 	r.reportLeft()
 	r.warn(phrase.Of(describeLosses(r.lost)))
 	r.status.Warnings = append(r.status.Warnings, phrase.Each(h.library.excusedWarnings())...)
@@ -147,50 +152,6 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	}
 	r.status.Done = true
 	return send(r.status)
-}
-
-// shortfall returns the error for a restore that lacks files or may not be the newest, or nil. tense precedes "restored".
-func (r *restoring) shortfall(tense string) error {
-	var e *problem.Error
-	switch {
-	case !r.skipped.IsZero():
-		e = r.skipped.Explain(r.dest.name)
-	case len(r.earlier.failures) > 0:
-		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored without %s.",
-			r.dest.name, tense, quantity.Count(int64(len(r.earlier.failures)), "deleted path"))
-		for _, failure := range r.earlier.failures[:min(len(r.earlier.failures), maxNamedPaths)] {
-			e = e.Fact("%s", failure)
-		}
-	case r.history.isIncomplete() && r.earlier.isSought:
-		to := r.dest.name
-		if r.history.isOriginalPlace(r.dest) {
-			to = ""
-		}
-		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored, but not every place could be searched for its files.",
-			r.dest.name, tense).
-			Hint(hint.Restore.For(r.history.subject()).With("--to", to).Remark("once every place is available again"))
-	case r.history.isIncomplete() && r.status.MissingOnly:
-		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s in %s %s restored, but not every place could be searched.",
-			quantity.Count(r.status.MissingPaths, "missing path"), r.dest.name, pluralTense(tense, r.status.MissingPaths)).
-			Fact("repeat the command once every place is available again")
-	case r.history.isIncomplete():
-		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
-			r.dest.name, tense, phrase.Snapshot(r.root.snapshot.name)).
-			Hint(hint.FileVersions.For(r.history.subject()).Remark("once every place is available again"))
-	default:
-		return nil
-	}
-	for _, warning := range r.status.Warnings {
-		e = e.Fact("warning: %s", warning)
-	}
-	return e
-}
-
-func pluralTense(tense string, count int64) string {
-	if tense == "was" && count != 1 {
-		return "were"
-	}
-	return tense
 }
 
 // restoring is a restore in progress.
@@ -250,6 +211,7 @@ func (r *restoring) write(ctx context.Context) (err error) {
 		return err
 	}
 	w.SavedAt = r.savedAt
+	w.Record = r.browser.recorderAt(r.dest.top())
 	r.kept = filetree.NewKept(r.dest.Destination, ctx.Err)
 	defer func() { err = r.settleKept(ctx, r.kept, errors.Join(err, w.Close())) }()
 	if err := r.createParents(ctx, w); err != nil {

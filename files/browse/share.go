@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
@@ -58,16 +59,27 @@ type Location struct {
 	Err             error // why there is no Store
 	Remote          bool  // it is on another appliance
 
-	Extent  Extent // matters only if it cannot be searched
-	Excused bool   // the owner expects it to be unavailable, so that fails no command
-	Takes   bool   // the share is in this pool, which always keeps the newest snapshot that it took
+	Extent Extent // matters only if it cannot be searched
+	Excuse Excuse // likewise
+	Takes  bool   // the share is in this pool, which always keeps the newest snapshot that it took
 }
+
+// Excuse is the reason for which the owner expects a location to be unavailable. Such a location stops no command.
+type Excuse int
+
+// The excuses.
+const (
+	NoExcuse Excuse = iota
+	Away            // it will return, so a restore whose result it could change is incomplete
+	Retired         // its task is archived
+)
 
 // Extent is what the last reports say about the snapshots in a location. The zero value means that it may have any.
 type Extent struct {
 	Empty   bool
 	Newest  []btrfs.UUID // origins; it has nothing newer than all of these, apart from Pending
 	Pending btrfs.UUID   // a snapshot that may have arrived since
+	TakenAt time.Time    // of the newest of those; zero if that is unknown
 }
 
 func (l *Location) String() string { return l.Appliance + ":" + l.Pool }

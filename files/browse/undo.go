@@ -3,157 +3,222 @@ package browse
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
+	"io/fs"
 	"path"
 	"slices"
-	"strings"
+	"syscall"
 
 	"btrmesh/btrfs/filetree"
-	"btrmesh/btrfs/snapshot/nesting"
-	"btrmesh/internal/hint"
+	"btrmesh/files/fileapi"
+	"btrmesh/files/receipt"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 )
 
-// ErrNotSaved is the answer of Browser.Save for a path that no task takes snapshots of.
-var ErrNotSaved = errors.New("btrmesh takes no snapshots there")
-
-// saveDestination keeps the state that the restore is about to change. If that is impossible, it fails
-// rather than overwrite files, unless it is forced.
-func (r *restoring) saveDestination(ctx context.Context) error {
-	save := r.browser.Save
-	if r.status.MissingOnly {
-		save = r.browser.SaveUnsent
-	}
-	err := ErrNotSaved
-	if save != nil {
-		err = r.checkSaved()
-	}
-	if err == nil {
-		r.status.SavedSnapshot, err = save(ctx, shell.UnescapePath(r.dest.name))
-	}
-	if err == nil || ctx.Err() != nil {
-		return ctx.Err()
-	}
-	reason := strings.TrimSuffix(err.Error(), ".")
-	if r.force || r.status.MissingOnly {
-		r.warn(phrase.Sprintf("this cannot be undone, because the previous state was not saved: %s", reason))
+// recorderAt returns the recorder for entries whose paths are relative to an absolute, escaped one.
+func (b *Browser) recorderAt(top string) filetree.Recorder {
+	if b.Receipt == nil {
 		return nil
 	}
-	return problem.Errorf(problem.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
-		Fact("restore it to a new place, or overwrite it for good").Hint(hint.Again("--force", ""))
+	return func(created []filetree.Created) {
+		for i := range created {
+			created[i].Path = path.Join(top, shell.EscapePath(created[i].Path))
+		}
+		b.Receipt.Add(created)
+	}
 }
 
-// checkSaved proves that a snapshot will have the destination, and each directory that a part overwrites.
-// A restore enters no other subvolume or mount.
-func (r *restoring) checkSaved() error {
-	if r.browser.CheckSaved == nil {
+// top returns the path that a restore to d creates first.
+func (d destination) top() string {
+	name := d.name
+	for range d.MissingParents {
+		name = path.Dir(name)
+	}
+	return name
+}
+
+// beginReceipt returns the entries that an interrupted restore to the same destination has created.
+func (r *restoring) beginReceipt() []receipt.Entry {
+	if r.browser.Receipt == nil {
 		return nil
 	}
-	root := shell.UnescapePath(r.dest.name)
-	if err := r.browser.CheckSaved(root); err != nil || r.status.MissingOnly {
-		return err
+	return r.browser.Receipt.Begin(r.dest.name, func(c filetree.Created) bool {
+		isPresent, err := r.browser.isPresent(c)
+		return err == nil && isPresent
+	})
+}
+
+// isPresent reports whether a created entry is at its path.
+func (b *Browser) isPresent(c filetree.Created) (isSame bool, err error) {
+	err = b.visitPresent(c.Path, func(_ destination, now filetree.Present) error {
+		isSame = now.Is(c)
+		return nil
+	})
+	return isSame, err
+}
+
+// reportReceipt says whether the restore can be undone.
+func (r *restoring) reportReceipt() {
+	switch w := r.browser.Receipt; {
+	case w == nil:
+	case w.Err() != nil:
+		r.warn(phrase.Sprintf("this restore cannot be undone completely: %s", w.Err()))
+	default:
+		r.status.CanUndo = w.HasEntries()
 	}
-	for _, p := range r.parts {
-		if p.State != nesting.Found {
+}
+
+// visitPresent calls visit for the entry at an absolute, escaped path, if there is one.
+func (b *Browser) visitPresent(name string, visit func(destination, filetree.Present) error) error {
+	dest, err := b.findDestination(shell.UnescapePath(name))
+	if errors.Is(err, filetree.ErrSymlink) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return dest.explain(err)
+	}
+	defer dest.Close()
+	switch {
+	case !dest.Exists:
+		return nil
+	case dest.OtherMount && !b.Root:
+		return fail.OutsidePool(dest.name)
+	}
+	now, err := dest.Present()
+	if err != nil {
+		return dest.explain(err)
+	}
+	return dest.explain(visit(dest, now))
+}
+
+// Undo reverses the last restore that created anything at or below a path, as far as it did so there. It removes only files that
+// have not changed since, and directories that are then empty. Repeating it never reaches an earlier restore.
+func (b *Browser) Undo(ctx context.Context, req fileapi.UndoRestore) (fileapi.UndoneRestore, error) {
+	all, err := b.Receipts.All()
+	if err != nil {
+		return fileapi.UndoneRestore{}, err
+	}
+	tops, err := b.livePathsOf(req.Path, req.Cwd)
+	if err != nil {
+		return fileapi.UndoneRestore{}, err
+	}
+	for _, r := range all {
+		for _, top := range tops {
+			u := undoing{browser: b, isDry: req.DryRun, isUnchanged: map[liveInode]bool{}}
+			u.result = fileapi.UndoneRestore{Path: top, RestoredAt: r.StartedAt}
+			if isListed, err := u.run(ctx, r); isListed || err != nil {
+				return u.result, err
+			}
+		}
+	}
+	return fileapi.UndoneRestore{}, problem.Errorf(problem.CodeFileNotFound, "no restore has added anything to %s in the last %d days.",
+		tops[0], int(receipt.Lifetime.Hours())/24).Fact("a file that was overwritten is among its versions")
+}
+
+// livePathsOf returns the absolute, escaped paths that a user's path may stand for, in each Unicode form.
+func (b *Browser) livePathsOf(given, cwd string) (names []string, _ error) {
+	for _, form := range formsOf(given) {
+		places, unknown := b.resolve(form, cwd)
+		typed := shell.UnescapePath(form)
+		if !path.IsAbs(typed) {
+			typed = path.Join(shell.UnescapePath(cwd), typed)
+		}
+		if unknown == nil && places[0].share.Dir != "" {
+			names = append(names, shell.EscapePath(path.Join(places[0].share.Dir, places[0].path)))
+		} else if unknown != nil && !path.IsAbs(typed) {
+			return nil, unknown
+		}
+		if path.IsAbs(typed) { // the destination of --to may be anywhere
+			typed = path.Clean(typed)
+			names = append(names, shell.EscapePath(path.Join(b.realPath(path.Dir(typed), ownLink), path.Base(typed))), shell.EscapePath(typed))
+		}
+	}
+	if len(names) == 0 {
+		return nil, problem.Usage("%s is not a live share here, so give the path to which it was restored.", given)
+	}
+	return slices.Compact(names), nil
+}
+
+// undoing removes the entries of one receipt that are at or below result.Path.
+type undoing struct {
+	browser *Browser
+	isDry   bool
+	result  fileapi.UndoneRestore
+
+	isUnchanged map[liveInode]bool // as it was found first, because removing one name changes the inode of the others
+}
+
+type liveInode struct{ device, number uint64 }
+
+// run reports whether the receipt has any such entry.
+func (u *undoing) run(ctx context.Context, r receipt.Receipt) (isListed bool, _ error) {
+	var dirs []filetree.Created
+	for e, err := range r.Entries() {
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return false, err
+		}
+		if _, isInside := filetree.Rel(u.result.Path, e.Path); !isInside {
 			continue
 		}
-		rel, _ := filetree.Rel(r.history.path, p.Path)
-		if err := r.browser.CheckSaved(path.Join(root, rel)); err != nil {
-			return fmt.Errorf("%s: %w", shell.EscapePath(rel), err)
+		isListed = true
+		if e.IsDir {
+			dirs = append(dirs, e.Created)
+		} else if err := u.removeFile(e); err != nil {
+			return false, err
 		}
 	}
-	return nil
-}
-
-// saveBeforeOverwrite keeps the state of the destination. Unless it is forced, the restore then replaces no file with later writes.
-func (r *restoring) saveBeforeOverwrite(ctx context.Context) error {
-	if r.force {
-		return r.saveDestination(ctx)
+	if u.isDry {
+		return isListed, nil
 	}
-	if err := r.dest.CheckClosed(); err != nil { // before a large image is fetched
-		return err
-	}
-	if err := r.saveDestination(ctx); err != nil {
-		return err
-	}
-	now, err := filetree.FileTime() // afterwards, because the hooks of a snapshot may write to the share
-	r.savedAt = now
-	return err
-}
-
-// saveBeforeRefill keeps the state to which a rollback can return after missing entries have been added.
-func (r *restoring) saveBeforeRefill(ctx context.Context) error {
-	if err := r.saveDestination(ctx); err != nil || r.status.SavedSnapshot == "" {
-		return err
-	}
-	dir := r.browser.baseOf(shell.UnescapePath(r.dest.name))
-	for _, s := range r.browser.Shares {
-		if s.Dir == dir {
-			r.status.SavedShare = s.Name
+	for _, dir := range slices.Backward(dirs) {
+		if err := u.removeDir(dir); err != nil {
+			return false, err
 		}
 	}
-	if folder, _ := filetree.Rel(dir, r.dest.name); folder != "." && r.dest.isPlainName() {
-		r.status.SavedFolder = folder
-	}
-	return nil
+	return isListed, nil
 }
 
-// snapshotsAt returns the snapshots that supply the missing entries for a user's text, which has selected chosen. Those
-// that an earlier restore took lack the same entries as the share, so a time also reaches the ordinary one before them.
-func (h *history) snapshotsAt(text string, chosen *snapshot) []*snapshot {
-	list := []*snapshot{chosen}
-	if h.isName(text) {
-		return list
+func (u *undoing) removeDir(dir filetree.Created) error {
+	if isCreated, err := u.browser.isPresent(dir); err != nil || !isCreated { // it may only have led to other entries
+		return err
 	}
-	for _, s := range wholeSnapshots(h.finishedSnapshots()) {
-		if s.age > chosen.age && h.isSaved(list[len(list)-1]) && !h.isRejected(s) {
-			list = append(list, s)
+	return u.browser.visitPresent(path.Dir(dir.Path), func(parent destination, _ filetree.Present) error {
+		return parent.RemoveEmptyDir(shell.UnescapePath(path.Base(dir.Path)))
+	})
+}
+
+func (u *undoing) removeFile(e receipt.Entry) error {
+	return u.browser.visitPresent(e.Path, func(dest destination, now filetree.Present) (err error) {
+		inode := liveInode{now.Device, now.Inode}
+		if _, isKnown := u.isUnchanged[inode]; !isKnown && now.Is(e.Created) {
+			u.isUnchanged[inode] = !now.Changed.After(e.Until)
 		}
-	}
-	return list
+		isRemoved := now.Is(e.Created) && u.isUnchanged[inode]
+		if isRemoved && !u.isDry {
+			if isRemoved, err = dest.RemoveFile(); err != nil {
+				return err
+			}
+		}
+		if isRemoved {
+			u.note(&u.result.RemovedFiles, &u.result.Removed, e.Path)
+		} else {
+			u.note(&u.result.KeptFiles, &u.result.Kept, e.Path)
+		}
+		return nil
+	})
 }
 
-// saveResult keeps the rejected state from being the newest one, which a failover would use.
-func (r *restoring) saveResult(ctx context.Context) {
-	if r.status.SavedSnapshot == "" || ctx.Err() != nil {
+func (u *undoing) note(count *int64, first *[]string, name string) {
+	*count++
+	if len(*first) == maxNamedPaths {
 		return
 	}
-	if err := r.browser.SaveResult(ctx, shell.UnescapePath(r.dest.name)); err != nil {
-		r.warn(phrase.Sprintf("the newest snapshot lacks the restored files until the next run: %s", err))
+	if name == u.result.Path {
+		*first = append(*first, path.Base(name))
+		return
 	}
-}
-
-// newestUnsaved returns the index of the sighting to restore by default. It passes over the snapshots that were
-// taken only around a restore, until an ordinary one follows them: they hold files that the user rejects.
-// That does not apply to a path that has been deleted since.
-func (h *history) newestUnsaved(all []sighting) int {
-	firstOrdinary := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !h.isSaved(s) })
-	if firstOrdinary <= 0 || !h.isLive() {
-		return 0
-	}
-	return max(0, slices.IndexFunc(all, func(s sighting) bool { return s.snapshot.age >= h.snapshots[firstOrdinary].age }))
-}
-
-func (h *history) isSaved(s *snapshot) bool {
-	return h.browser.Saved != nil && h.browser.Saved(s.origin)
-}
-
-// withUndo adds the way back to the error of a restore that may have overwritten something.
-func (r *restoring) withUndo(err error) error {
-	if r.status.SavedSnapshot == "" {
-		return err
-	}
-	return problem.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, phrase.Snapshot(r.status.SavedSnapshot))
-}
-
-// isLive reports whether the live share has the requested path.
-func (h *history) isLive() bool {
-	if h.share.Dir == "" {
-		return false
-	}
-	_, err := os.Lstat(path.Join(h.share.Dir, h.path))
-	return err == nil
+	rel, _ := filetree.Rel(u.result.Path, name)
+	*first = append(*first, rel)
 }

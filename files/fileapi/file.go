@@ -233,8 +233,7 @@ type FileRestore struct {
 
 	Unchanged     bool   `json:"unchanged,omitempty"`      // there is no other accepted version, so nothing was written
 	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before the restore
-	SavedShare    string `json:"saved_share,omitempty"`    // with MissingOnly, the share to roll back to SavedSnapshot for an undo
-	SavedFolder   string `json:"saved_folder,omitempty"`   // the directory in SavedShare that suffices for that
+	CanUndo       bool   `json:"can_undo,omitempty"`       // an UndoRestore of To removes the entries that it has created
 
 	MissingOnly  bool     `json:"missing_only,omitempty"`  // To exists, and only its missing entries are restored
 	MissingPaths int64    `json:"missing_paths,omitempty"` // the number of those; a directory stands for its contents

@@ -11,7 +11,7 @@ type FileRestores struct {
 
 // CanUndo reports whether a snapshot holds files that were overwritten.
 func (r FileRestores) CanUndo() bool {
-	isSaved := func(one FileRestore) bool { return one.SavedSnapshot != "" && !one.MissingOnly }
+	isSaved := func(one FileRestore) bool { return one.SavedSnapshot != "" }
 	return slices.ContainsFunc(r.Restored, isSaved) || (r.Unfinished != nil && isSaved(*r.Unfinished))
 }
 

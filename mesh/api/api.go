@@ -182,6 +182,7 @@ func (a *API) Routes(s *control.Server) {
 	control.HandleStream(s, control.RouteFileSearch, a.SearchFiles)
 	control.HandleStream(s, control.RouteFileDeletions, a.RecentDeletions)
 	control.HandleStream(s, control.RouteFileRestore, a.RestoreFile)
+	control.Handle(s, control.RouteFileUndo, a.UndoRestore)
 	control.Handle(s, control.RouteFileTest, a.TestRestore)
 	control.HandleDownload(s, control.RouteFileDownload, a.DownloadFile)
 	control.Handle(s, control.RouteSnapshotDiff, a.DiffSnapshots)

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/files/browse"
 	"btrmesh/files/fileapi"
+	"btrmesh/files/receipt"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
@@ -51,16 +52,32 @@ func (a *API) DiffSnapshots(ctx context.Context, req fileapi.DiffSnapshots) (fil
 // RestoreFile restores a file or directory and sends the plan, the progress and the result.
 // Cancelling ctx abandons the restore and leaves the destination unchanged.
 func (a *API) RestoreFile(ctx context.Context, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
-	return a.restoreFile(ctx, req, nil, send)
+	return a.svc.Files.WithReceipt(func(w *receipt.Writer) error { return a.restoreFile(ctx, req, restoreJob{receipt: w}, send) })
 }
 
-// restoreFile performs req, which may be one of a batch.
-func (a *API) restoreFile(
-	ctx context.Context, req fileapi.RestoreFile, batch []fileapi.RestoreFile, send func(fileapi.FileRestore) error,
-) error {
+// UndoRestore removes the unchanged entries that the last restore has created at or below a path.
+func (a *API) UndoRestore(ctx context.Context, req fileapi.UndoRestore) (result fileapi.UndoneRestore, err error) {
+	err = a.svc.Files.Browse(ctx, func(b *browse.Browser) (err error) {
+		result, err = b.Undo(ctx, req)
+		return err
+	})
+	if result.RemovedFiles > 0 && !req.DryRun {
+		a.Log.Info("restore undone", "path", result.Path, "files", result.RemovedFiles)
+	}
+	return result, err
+}
+
+// restoreJob is what the restores of one job have in common.
+type restoreJob struct {
+	batch   []fileapi.RestoreFile // see browse.Browser
+	receipt *receipt.Writer
+}
+
+func (a *API) restoreFile(ctx context.Context, req fileapi.RestoreFile, job restoreJob, send func(fileapi.FileRestore) error) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error {
-		b.Batch = batch
+		b.Batch = job.batch
+		b.Receipt = job.receipt
 		return b.Restore(ctx, req, func(r fileapi.FileRestore) error {
 			r.Warnings = slices.Concat(r.Warnings, phrase.Each(a.mountsBelow(shell.UnescapePath(r.To))))
 			if r.Done {
@@ -76,10 +93,15 @@ func (a *API) restoreFile(
 // permission. It stops at any other error, and then also returns what it has done. progress receives the total of
 // restored bytes.
 func (a *API) RestoreFiles(ctx context.Context, reqs []fileapi.RestoreFile, progress func(doneBytes int64)) (fileapi.FileRestores, error) {
-	restore := func(ctx context.Context, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
-		return a.restoreFile(ctx, req, reqs, send)
-	}
-	return restoreInOrder(ctx, restore, reqs, progress)
+	var result fileapi.FileRestores
+	err := a.svc.Files.WithReceipt(func(w *receipt.Writer) (err error) {
+		restore := func(ctx context.Context, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
+			return a.restoreFile(ctx, req, restoreJob{batch: reqs, receipt: w}, send)
+		}
+		result, err = restoreInOrder(ctx, restore, reqs, progress)
+		return err
+	})
+	return result, err
 }
 
 type restoreFunc func(context.Context, fileapi.RestoreFile, func(fileapi.FileRestore) error) error

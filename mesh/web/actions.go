@@ -71,6 +71,7 @@ var actions = map[string]func(*Server, *http.Request) (*form.Form, error){
 	"delete-snapshot": (*Server).deleteSnapshot,
 	"delete-older":    (*Server).deleteOlderSnapshots,
 	"restore-file":    (*Server).restoreFile,
+	"undo-restore":    (*Server).undoRestore,
 	"restore-files":   (*Server).restoreFiles,
 
 	"acknowledge-newer": (*Server).acknowledgeNewerWork,

@@ -80,16 +80,6 @@ func (s *Server) restoreFile(r *http.Request) (*form.Form, error) {
 
 const undoOverwrite = "To undo this, open Versions and restore the version that was overwritten. It is kept for 7 days."
 
-// undoRefill says how to reverse a restore of missing files, if that is possible.
-func (l locale) undoRefill(r fileapi.FileRestore) []string {
-	if r.SavedShare == "" {
-		return nil
-	}
-	folder := path.Join(r.SavedShare, r.SavedFolder)
-	saved := l.plain(phrase.Sprintf("snapshot %s", phrase.Snapshot(r.SavedSnapshot)))
-	return []string{"To undo this, roll all of " + folder + " back to the " + saved + ". It is kept for 7 days."}
-}
-
 // pathsLeft names the paths that an overwrite has kept, if there are any.
 func pathsLeft(r fileapi.FileRestore) []string {
 	if r.LeftPaths == 0 {
@@ -219,7 +209,7 @@ func (s *Server) describeSelection(ctx context.Context, files []location) (sente
 
 func (l locale) describeRestores(result fileapi.FileRestores) (details []string) {
 	for _, r := range result.Restored {
-		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsMoved(r), pathsLeft(r), l.plainEach(r.Warnings), l.undoRefill(r))
+		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsMoved(r), pathsLeft(r), l.plainEach(r.Warnings))
 	}
 	for _, name := range result.Existing {
 		details = append(details, name+" exists and was not overwritten")
@@ -259,13 +249,16 @@ func (l locale) restoredFiles(r fileapi.FileRestore) form.Outcome {
 	for _, d := range r.Deletions {
 		result.Files = append(result.Files, say.Deleted(d, l.Exactly)+": "+say.SomePaths(d.Paths, d.Count))
 	}
-	result.Files = slices.Concat(result.Files, pathsMoved(r), pathsLeft(r), l.undoRefill(r))
+	result.Files = slices.Concat(result.Files, pathsMoved(r), pathsLeft(r))
 	result.Details = slices.Clone(r.Warnings)
-	if r.SavedSnapshot != "" && !r.MissingOnly {
+	if r.SavedSnapshot != "" {
 		result.Details = append(result.Details, undoOverwrite)
 	}
 	if r.CanRollBack {
 		result.Hints = hint.List{say.RemoveLeft(r)}
+	}
+	if r.CanUndo && !r.Overwrites {
+		result.Hints = hint.List{say.RemoveRestored(r.To)}
 	}
 	return result
 }

@@ -53,7 +53,7 @@ func TestParseHints_FindsCommandAndAppliance(t *testing.T) {
 		"btrmesh: error: not everything was copied.",
 		"btrmesh: hint: btrmesh ping nas-b",
 		"to fail back, first on nas-b: sudo btrmesh handover photos --to nas-a",
-		"  undo      sudo btrmesh rollback photos --to '2026-12-20 14:00'  # returns the whole share",
+		"  hint      sudo btrmesh rollback photos --to '2026-12-20 14:00'  # returns the whole share",
 	})
 	want := []hint{
 		{"nas-a", []string{"ping", "nas-b"}},

@@ -86,7 +86,7 @@ func (d *drill) loseFiles() {
 	d.loseFileWhileTidying()
 }
 
-// loseFileWhileTidying moves one file and deletes another, finds that without naming its share, and restores only it.
+// loseFileWhileTidying moves one file and deletes another, finds that without naming its share, restores only it, and undoes that.
 func (d *drill) loseFileWhileTidying() {
 	desk := d.live.path(d.shares()[0] + "/desk")
 	d.must(os.Mkdir(desk, 0o755))
@@ -102,6 +102,11 @@ func (d *drill) loseFileWhileTidying() {
 	want := tree{"filed": contentOf("memo"), "tax return": contentOf("tax return")}
 	if d.do(d.live, "restore", desk, "--since", "yesterday") && !maps.Equal(d.readTree(desk), want) {
 		d.fail(hintsLeadHome, "the restore left %s with the files %v", desk, slices.Sorted(maps.Keys(d.readTree(desk))))
+	}
+	d.must(os.WriteFile(desk+"/later", []byte(contentOf("later")), 0o644))
+	want = tree{"filed": contentOf("memo"), "later": contentOf("later")}
+	if d.do(d.live, "restore", desk, "--undo") && !maps.Equal(d.readTree(desk), want) {
+		d.fail(nothingVanishes, "the undo left %s with the files %v", desk, slices.Sorted(maps.Keys(d.readTree(desk))))
 	}
 	d.must(os.RemoveAll(desk)) // as in loseFolder
 }

@@ -111,7 +111,7 @@ func TestRestore_FolderAfterRollbackAndUndo(t *testing.T) {
 	done := f.A.Must("restore", "photos")
 	t.Log(done)
 	wantFiles("a:good raw/r:good unsent:mine")
-	paste(f, regexp.MustCompile(`sudo btrmesh rollback [^#\n]*`).FindString(done)+" --yes")
+	paste(f, regexp.MustCompile(`sudo btrmesh restore .* --undo`).FindString(done))
 	wantFiles("unsent:mine")
 	f.A.Must("restore", "photos")
 	wantFiles("a:good raw/r:good unsent:mine")
@@ -122,4 +122,22 @@ func TestRestore_FolderAfterRollbackAndUndo(t *testing.T) {
 	f.A.Must("restore", "photos")
 	f.A.Must("restore", "photos/raw/early")
 	wantFiles("a:good raw/early:bad raw/r:good unsent:mine")
+}
+
+//test:full
+func TestRestore_OverwritesPushNoHistoryOut(t *testing.T) {
+	f := lab.NewFileLab(t, 1<<30)
+	f.Shell("printf old | tee a b c")
+	f.A.Must("protect", "--every", "1h", "--keep-target", "last=3,hourly=0,daily=0,weekly=0,monthly=0")
+	f.A.Must("sync")
+	first := lab.Items[control.Snapshot](f.B, "snapshot", "list", "photos@nas-a")[0].Name
+	syncShares(f, "printf new | tee a b c")
+	for _, name := range []string{"a", "b", "c"} {
+		f.A.Must("restore", "photos/"+name, "--at", first, "--overwrite")
+		f.A.Must("sync")
+		f.WantText(name, "old")
+	}
+	if kept := f.B.Must("snapshot", "list", "photos@nas-a"); !strings.Contains(kept, first) {
+		t.Errorf("%s is gone:\n%s", first, kept)
+	}
 }

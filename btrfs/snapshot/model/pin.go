@@ -41,7 +41,7 @@ type Pin struct {
 	Scrambled int64  `json:"scrambled,omitempty"`
 	Traces    Traces `json:"traces,omitzero"`
 	Routine   bool   `json:"routine,omitempty"`  // the owner had called such changes normal, so there was no alarm
-	Returned  bool   `json:"returned,omitempty"` // the folder of Traces has got all of its files back
+	Returned  bool   `json:"returned,omitempty"` // the share, or the folder of Traces, has got all of its files back
 	// CheckedAt is when the source last looked at the share before it found the evidence. A place leaves it zero.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 

@@ -43,6 +43,8 @@ type Provenance struct {
 	// Unfinished means that the subvolume was being reverted, so its tree may mix two states. Such a snapshot is
 	// never sent, and is restored only by name.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// Interim means that it was taken only before or after a restore overwrote files, so it displaces no other snapshot.
+	Interim bool `json:"interim,omitempty"`
 	// Edited means that restic has made the snapshot from one in a vault, so it may lack files of the share.
 	Edited bool `json:"edited,omitempty"`
 	// Ignored describes the files that this copy leaves out. Only a copy in a vault, or a download of it, has any.

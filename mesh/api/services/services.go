@@ -241,7 +241,7 @@ func New(a Appliance) *Set {
 		Limits: a.Limits, Log: a.Log,
 		Me: a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
-		Vaults: s.Vaults, Source: s.Source, NoteUnreadable: noteUnreadable, Recreate: recreate,
+		Vaults: s.Vaults, NoteUnreadable: noteUnreadable, Recreate: recreate, ReceiptDir: filepath.Join(a.Machine.StateDir, "restores"),
 	})
 	s.Storage = pooladmin.New(pooladmin.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Source: s.Source,

@@ -6,11 +6,17 @@ import (
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // asTargetOf adds what is known about a location that a task writes. One that is out of reach for good stays empty.
 func asTargetOf(writer inventory.Task, location browse.Location, extent browse.Extent) browse.Location {
-	location.Excused = writer.IsExcused()
+	switch {
+	case writer.Phase == task.Archived:
+		location.Excuse = browse.Retired
+	case writer.Settings.MayBeAway():
+		location.Excuse = browse.Away
+	}
 	if !location.Extent.Empty {
 		location.Extent = extent
 	}
@@ -22,17 +28,20 @@ func extentOfCopy(reported inventory.Copy) browse.Extent {
 	if reported.Snapshot.IsZero() {
 		return browse.Extent{}
 	}
-	return browse.Extent{Newest: []btrfs.UUID{reported.Snapshot}}
+	return browse.Extent{Newest: []btrfs.UUID{reported.Snapshot}, TakenAt: reported.TakenAt}
 }
 
 // extentOfTarget returns what the target of t may have. Only t writes there, so a report matters only until
 // the target has acknowledged a run.
 func extentOfTarget(t state.Task, reported inventory.Copy, isReported bool) browse.Extent {
 	if !t.Base.IsZero() {
-		return browse.Extent{Newest: []btrfs.UUID{t.Base}, Pending: t.Begun}
+		extent := browse.Extent{Newest: []btrfs.UUID{t.Base}, Pending: t.Begun}
+		if reported.Snapshot == t.Base && (t.Begun.IsZero() || t.Begun == t.Base) {
+			extent.TakenAt = reported.TakenAt
+		}
+		return extent
 	}
-	extent := extentOfCopy(reported)
-	extent.Pending = t.Begun
+	extent := browse.Extent{Newest: extentOfCopy(reported).Newest, Pending: t.Begun}
 	mayBeInherited := t.Recovering || shares.Lineage(t) != t.ShareUUID || t.Unconfirmed
 	extent.Empty = !isReported && !mayBeInherited && t.Begun.IsZero() && t.LastCommitted == ""
 	return extent

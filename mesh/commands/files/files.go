@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/files/browse"
+	"btrmesh/files/receipt"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
@@ -20,7 +21,6 @@ import (
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/places"
-	"btrmesh/mesh/replication/source"
 	"btrmesh/mesh/replication/vaultpool"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -41,10 +41,11 @@ type Deps struct {
 	Log     *slog.Logger
 	Now     func() time.Time // the wall clock
 	Zone    func() *time.Location
+	// ReceiptDir is the directory for the receipts of restores.
+	ReceiptDir string
 
 	Inventory *inventory.Service
 	Vaults    *vaultpool.Set
-	Source    *source.Service
 	MayRead   func(ctx context.Context, reader certs.ID, replica places.Selector) bool // the read rule
 	// Save takes and pins a snapshot of the share of some tasks, and returns its name.
 	Save func(ctx context.Context, tasks []state.Task, keep time.Duration) (string, error)
@@ -94,7 +95,7 @@ func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error)
 	}
 	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Sandbox: sandbox(), Log: svc.Log}
 	b.Save = func(ctx context.Context, name string) (string, error) { return c.save(ctx, name, undoTime) }
-	b.SaveUnsent = c.saveUnsent
+	b.Receipts = svc.receipts()
 	b.CheckSaved = c.checkSaved
 	b.Hold = func() { c.holds = true }
 	b.SaveResult = func(ctx context.Context, name string) error {
@@ -110,6 +111,18 @@ func (svc *Service) browse(ctx context.Context, use func(*browse.Browser) error)
 		}
 	}
 	return use(b)
+}
+
+func (svc *Service) receipts() receipt.Store { return receipt.Store{Dir: svc.ReceiptDir, Now: svc.Now} }
+
+// WithReceipt runs a job of one or more restores, which one undo reverses.
+func (svc *Service) WithReceipt(job func(*receipt.Writer) error) error {
+	w := svc.receipts().NewWriter()
+	err := job(w)
+	if closeErr := w.Close(err == nil); closeErr != nil { // it then counts as interrupted
+		svc.Log.Warn("receipt of a restore not closed", "err", closeErr)
+	}
+	return err
 }
 
 // Open returns the location of one replica, here or on a member. It is valid until release is called.

@@ -38,7 +38,7 @@ type Deps struct {
 	Zone    func() *time.Location
 
 	Inventory *inventory.Service
-	// Capture returns a snapshot of the current state of a task's share, which the task then holds.
+	// Capture returns a snapshot of the current state of a task's share around a restore. The task then holds it.
 	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
 	// CaptureAnew is like Capture, and first lets the hooks write their dumps.
 	CaptureAnew func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)

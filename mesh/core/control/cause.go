@@ -43,7 +43,7 @@ type Alarm struct {
 	TakenAt  time.Time `json:"taken_at,omitzero"`
 	Files    int64     `json:"files"`              // in that snapshot
 	Lost     int64     `json:"lost"`               // of those, deleted or rewritten
-	Reversed bool      `json:"reversed,omitempty"` // the share, or the only damaged folder, has since been rolled back
+	Reversed bool      `json:"reversed,omitempty"` // the share, or the only damaged folder, has its files back
 
 	// Scrambled counts the sampled files that were replaced by unreadable ones. It is zero unless they are evidence of an attack.
 	Scrambled int64   `json:"scrambled,omitempty"`

@@ -139,6 +139,7 @@ var (
 	RouteFileSearch    = Route[fileapi.SearchFiles, fileapi.FoundFiles]{"GET", "/v1/files/search", Change, "file.search"}
 	RouteFileDeletions = Route[fileapi.ListDeletions, fileapi.FoundFiles]{"GET", "/v1/files/deleted", Change, "file.deleted"}
 	RouteFileRestore   = Route[fileapi.RestoreFile, fileapi.FileRestore]{"POST", "/v1/files/restore", Change, "file.restore"}
+	RouteFileUndo      = Route[fileapi.UndoRestore, fileapi.UndoneRestore]{"POST", "/v1/files/undo", Change, "file.undo"}
 	RouteFileTest      = Route[fileapi.TestRestore, RestoreTest]{"POST", "/v1/files/test", Change, "file.test"}
 	RouteFileDownload  = Route[fileapi.DownloadFile, fileapi.Attachment]{"GET", "/v1/files/download", Change, "file.download"}
 	RouteSnapshotDiff  = Route[fileapi.DiffSnapshots, fileapi.SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}

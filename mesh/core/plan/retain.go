@@ -36,6 +36,7 @@ type Verdict struct {
 //     depend on now and delete nothing merely because time passes. The first period after a
 //     jump of the source's clock does not count either, so a jump displaces no snapshot. Keep.ByAge
 //     shortens these rules;
+//   - the last k.Last snapshots, and as many interim ones among them;
 //   - the oldest snapshot, while one of those periods has an unused slot.
 //
 // If the newest snapshot is more than an hour ahead of now, a clock is or was wrong, and Retain
@@ -151,12 +152,20 @@ type period struct {
 func (r rule) apply(all []Verdict, eraStarts []int, ages []time.Duration) (unusedPeriods bool) {
 	filled := map[period]bool{}
 	count := 0
+	interim := 0
 	for i := range slices.Backward(all) {
 		v := &all[i]
 		if count == *r.count {
 			return false
 		}
 		if !v.usable() {
+			continue
+		}
+		if r.bucket == nil && v.Interim {
+			interim++
+			if interim <= *r.count {
+				v.keep(r.name)
+			}
 			continue
 		}
 		followsJump := false

@@ -14,7 +14,7 @@ import (
 )
 
 // TestRetain reads a line "retain KEEP [now=TIME] [min-age=DURATION]" and one
-// line "NAME TIME [pin=REASON] [modified] [writable] [received=TIME]" for each
+// line "NAME TIME [pin=REASON] [modified] [writable] [interim] [received=TIME]" for each
 // snapshot; they were taken in this order, whatever their times say.
 func TestRetain(t *testing.T) {
 	runText(t, "testdata/retain.txt", func(t *testing.T, lines []string) string {
@@ -32,6 +32,7 @@ func TestRetain(t *testing.T) {
 				pins[s.UUID] = pin
 			}
 			_, s.Modified = args["modified"]
+			_, s.Interim = args["interim"]
 			if _, writable := args["writable"]; writable {
 				s.ReadOnly = false
 			}

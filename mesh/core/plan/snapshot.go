@@ -22,6 +22,7 @@ type Snapshot struct {
 	Former   bool // taken of a subvolume that the share replaced; transaction IDs are not comparable
 	Modified bool // changed since it was taken or committed
 	Waiting  bool // taken while it could not be sent, and not sent since
+	Interim  bool // see model.Provenance
 
 	Era       int64 // changes when the source's clock jumps; zero: unknown
 	UTCOffset int   // of the time zone in which its day is counted, in seconds

@@ -14,6 +14,12 @@ type changeCounter interface {
 	CountLosses(ctx context.Context, r btrfs.LossRequest) (btrfs.Losses, error)
 }
 
+// fileFinder extends [Shares].
+type fileFinder interface {
+	NewFiles(ctx context.Context, r btrfs.NewFilesRequest) ([]btrfs.FileRef, error)
+	ReadBlock(subvolume btrfs.UUID, file btrfs.FileRef, offset int64, size int) ([]byte, error)
+}
+
 // logReplayer extends [Shares] on a file system that replays a log after a power failure.
 type logReplayer interface {
 	LastChange(ctx context.Context, s btrfs.Snapshot) (uint64, error)
@@ -39,6 +45,7 @@ var (
 	_ adopter       = (*receive.Target)(nil)
 	_ repairer      = (*receive.Target)(nil)
 	_ changeCounter = (*btrfs.Pool)(nil)
+	_ fileFinder    = (*btrfs.Pool)(nil)
 	_ logReplayer   = (*btrfs.Pool)(nil)
 	_ annotator     = (*receive.Target)(nil)
 )
@@ -59,6 +66,24 @@ func (p *Pool) CountLosses(ctx context.Context, r btrfs.LossRequest) (btrfs.Loss
 		return btrfs.Losses{}, errors.ErrUnsupported
 	}
 	return Read(p, func() (btrfs.Losses, error) { return c.CountLosses(ctx, r) })
+}
+
+// NewFiles calls [btrfs.Pool.NewFiles].
+func (p *Pool) NewFiles(ctx context.Context, r btrfs.NewFilesRequest) ([]btrfs.FileRef, error) {
+	f, ok := p.direct().Shares.(fileFinder)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return Read(p, func() ([]btrfs.FileRef, error) { return f.NewFiles(ctx, r) })
+}
+
+// ReadBlock calls [btrfs.Pool.ReadBlock].
+func (p *Pool) ReadBlock(subvolume btrfs.UUID, file btrfs.FileRef, offset int64, size int) ([]byte, error) {
+	f, ok := p.direct().Shares.(fileFinder)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return Read(p, func() ([]byte, error) { return f.ReadBlock(subvolume, file, offset, size) })
 }
 
 // LastChange calls [btrfs.Pool.LastChange]. In a pool without a log, CTransID covers every change.

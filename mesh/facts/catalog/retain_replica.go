@@ -183,6 +183,6 @@ func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protecti
 func planned(s model.Snapshot, position int) plan.Snapshot {
 	return plan.Snapshot{
 		UUID: s.Origin, CTransID: uint64(position), Taken: s.Taken, Name: s.Name, ReadOnly: true, Modified: !s.IsUnmodified(),
-		Era: s.Provenance.Era, UTCOffset: s.Provenance.UTCOffset,
+		Era: s.Provenance.Era, UTCOffset: s.Provenance.UTCOffset, Interim: s.Provenance.Interim,
 	}
 }

@@ -17,6 +17,7 @@ type comparison struct {
 	rules   rules
 	earlier []catalog.Entry // oldest first; store keeps their pins current
 	snap    catalog.Entry
+	step    btrfs.Changes // since the last of earlier
 
 	request func(before btrfs.UUID) btrfs.LossRequest // compares an earlier snapshot with snap
 }
@@ -37,7 +38,11 @@ func (c comparison) judge(ctx context.Context, baselines []baseline, seen sample
 	}
 	v := verdict{pins: decide(c.rules, baselines, seen, c.Now()), isAttack: seen.isEvidence}
 	if !seen.isEvidence {
-		return c.noticeFolderReturn(ctx, v, baselines[len(baselines)-1])
+		v, err := c.noticeFolderReturn(ctx, v, baselines[len(baselines)-1])
+		if err != nil || len(v.updated) > 0 {
+			return v, err
+		}
+		return c.noticeRestore(ctx, v)
 	}
 	attack, isOpen := c.openAttack()
 	if !isOpen {

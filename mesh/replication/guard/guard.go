@@ -61,6 +61,7 @@ type Service struct {
 	turns   operation.Turns // by replica or subvolume
 
 	mu         sync.Mutex
+	clock      uint64 // counts the starts and ends of reviews
 	last       map[inventory.ReplicaID]outcome
 	sourceErrs map[btrfs.UUID]error // by subvolume
 }
@@ -76,6 +77,16 @@ type outcome struct {
 	share   btrfs.UUID   // the subvolume of that snapshot
 	awaited []btrfs.UUID // the converted parts that had no copy
 	err     error
+
+	began    uint64 // by Service.clock
+	openLoss int64  // see reviewMoves
+	grown    growth // in the last review that found new files
+}
+
+// growth counts the files that a replica has gained in one review.
+type growth struct {
+	files int64
+	at    uint64 // the end of the review, by Service.clock
 }
 
 // Review examines the snapshots of a replica that are new and writes the pins that they call for. It
@@ -85,6 +96,12 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	replica, err := svc.reviewOne(ctx, pool, id)
 	if err != nil {
 		return receive.Replica{}, err
+	}
+	for other, found := svc.nextWithArrivals(id); found; other, found = svc.nextWithArrivals(id) {
+		if _, err := svc.reviewOne(ctx, pool, other); err != nil { // the alarm stays
+			svc.Log.Warn("moved files not recognised", "share", other.Key, "err", err)
+			break
+		}
 	}
 	isTried := map[btrfs.UUID]bool{}
 	for {
@@ -106,7 +123,7 @@ func (svc *Service) nextArrival(id inventory.ReplicaID, skip map[btrfs.UUID]bool
 	awaitedBy := map[btrfs.UUID]inventory.ReplicaID{}
 	var reviewed []btrfs.UUID
 	for other, last := range svc.last {
-		if other.Source != id.Source || other.Pool != id.Pool {
+		if !isBeside(other, id) {
 			continue
 		}
 		reviewed = append(reviewed, last.share)
@@ -131,6 +148,7 @@ func (svc *Service) reviewOne(ctx context.Context, pool *pools.Pool, id inventor
 		return receive.Replica{}, err
 	}
 	defer done()
+	began, hasArrivals := svc.begin(id)
 	replica, found, err := pool.Find(ctx, id.Source.String(), string(id.Key))
 	if err != nil || !found {
 		return receive.Replica{}, err
@@ -145,12 +163,15 @@ func (svc *Service) reviewOne(ctx context.Context, pool *pools.Pool, id inventor
 	}
 	replica, err = withForeignParent(ctx, pool, replica)
 	r := review{Deps: svc.Deps, pool: pool, replica: replica, rules: rules{setting, max(own.Routine, svc.Inventory.RoutineOf(id))}}
+	result := outcome{began: began}
 	if err == nil {
-		err = r.run(ctx)
+		result.grown.files, err = r.run(ctx)
 	}
-	var awaited []btrfs.UUID
 	if err == nil {
-		awaited, err = r.compareFolders(ctx)
+		result.awaited, err = r.compareFolders(ctx)
+	}
+	if err == nil {
+		result.openLoss, err = r.reviewMoves(ctx, hasArrivals)
 	}
 	if err != nil && setting.Off {
 		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
@@ -158,7 +179,10 @@ func (svc *Service) reviewOne(ctx context.Context, pool *pools.Pool, id inventor
 	}
 	if ctx.Err() == nil {
 		newest := replica.Snapshots[len(replica.Snapshots)-1]
-		svc.remember(id, outcome{newest.UUID, newest.ShareUUID, awaited, err})
+		result.newest = newest.UUID
+		result.share = newest.ShareUUID
+		result.err = err
+		svc.remember(id, result)
 	}
 	if err != nil {
 		return receive.Replica{}, fmt.Errorf("check %s for mass changes: %w", id.Key, err)
@@ -166,9 +190,27 @@ func (svc *Service) reviewOne(ctx context.Context, pool *pools.Pool, id inventor
 	return replica, nil
 }
 
+// begin notes the start of a review, and returns its time and the last result of hasArrivals.
+func (svc *Service) begin(id inventory.ReplicaID) (began uint64, hasArrivals bool) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	hasArrivals = svc.hasArrivals(id)
+	svc.clock++
+	if last, exists := svc.last[id]; exists {
+		last.began = svc.clock
+		svc.last[id] = last
+	}
+	return svc.clock, hasArrivals
+}
+
 func (svc *Service) remember(id inventory.ReplicaID, o outcome) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
+	svc.clock++
+	o.grown.at = svc.clock
+	if o.grown.files == 0 {
+		o.grown = svc.last[id].grown
+	}
 	svc.last[id] = o
 }
 

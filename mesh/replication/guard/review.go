@@ -23,13 +23,13 @@ type review struct {
 	rules   rules
 }
 
-// run reviews the snapshots that follow the last one with a tally, oldest first.
-func (r review) run(ctx context.Context) error {
+// run reviews the snapshots that follow the last one with a tally, oldest first. It counts the files that they have added.
+func (r review) run(ctx context.Context) (added int64, _ error) {
 	intact := seq.Filter(r.replica.Snapshots, func(s receive.Received) bool { return s.Problem == "" })
 	first := len(intact)
 	for ; first > 0 && intact[first-1].Guarded; first-- {
 		if t, err := readTally(r.pool, r.replica, intact[first-1]); err != nil {
-			return err
+			return 0, err
 		} else if t != nil {
 			break
 		}
@@ -37,11 +37,12 @@ func (r review) run(ctx context.Context) error {
 	for i := first; i < len(intact); i++ {
 		t, err := r.examine(ctx, intact[:i], intact[i])
 		if err != nil {
-			return fmt.Errorf("snapshot %s: %w", intact[i].Dir, err)
+			return 0, fmt.Errorf("snapshot %s: %w", intact[i].Dir, err)
 		}
 		r.store(intact[i], t)
+		added += t.Changes.Added
 	}
-	return nil
+	return added, nil
 }
 
 // store writes a tally. It only logs a failure: the pins are in place, and a full pool needs retention to run.
@@ -197,6 +198,7 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	}
 	entries = entries[:position+1]
 	c := r.compare(entries[:position], entries[position])
+	c.step = t.Changes
 	c.request = func(before btrfs.UUID) btrfs.LossRequest {
 		then, _ := readTally(r.pool, r.replica, c.entry(before).Received) // without it, the comparison only takes longer
 		isChained := then != nil && then.Chain == t.Chain
@@ -233,7 +235,8 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if v, err = r.excuse(ctx, v, entries, baselines); err != nil {
 		return err
 	}
-	if err := c.store(r.withoutAnswered(v, c)); err != nil {
+	v = c.withoutMoved(ctx, r.withoutAnswered(v, c), r.neighbours(ctx))
+	if err := c.store(v); err != nil {
 		return err
 	}
 	for _, b := range baselines {
@@ -275,7 +278,9 @@ func (r review) measureExactly(ctx context.Context, c comparison, baselines []ba
 }
 
 func (r review) compare(earlier []catalog.Entry, snap catalog.Entry) comparison {
-	return comparison{Deps: r.Deps, pool: r.pool, rules: r.rules, earlier: earlier, snap: snap}
+	return comparison{Deps: r.Deps, pool: r.pool, rules: r.rules, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.LossRequest {
+		return btrfs.LossRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved()}
+	}}
 }
 
 // watch starts a new baseline if one is due.

@@ -101,12 +101,17 @@ func (svc *Service) judge(ctx context.Context, pool *pools.Pool, earlier []catal
 	c := comparison{Deps: svc.Deps, pool: pool, earlier: earlier, snap: snap, request: func(before btrfs.UUID) btrfs.LossRequest {
 		return btrfs.LossRequest{Before: before, After: snap.Local, Moved: snap.Provenance.Moved(), Ignored: ignored}
 	}}
+	c.step = changes.Changes
 	if isRollback {
 		return model.Review{Files: review.Files, Series: snap.Local}, c.store(verdict{updated: c.reopened()})
 	}
 	review.Lost += changes.Lost
 	if changes.Lost == 0 || review.Lost < model.MinLostFiles {
-		return review, nil
+		v, err := c.noticeRestore(ctx, verdict{})
+		if err != nil {
+			return model.Review{}, err
+		}
+		return review, c.store(v)
 	}
 	baselines := keptBaselines(earlier, review, snap.Taken)
 	baselines[len(baselines)-1].sampled = changes.sampled
@@ -186,5 +191,8 @@ func (svc *Service) judgeSource(ctx context.Context, c comparison, baselines []b
 	}
 	setting = sourceSetting(inv, svc.Inventory.Me, c.snap.Share)
 	c.rules = rules{setting, svc.Inventory.RoutineOfShare(c.snap.Share)}
-	return c.judge(ctx, baselines, seen)
+	if v, err = c.judge(ctx, baselines, seen); err != nil {
+		return verdict{}, err
+	}
+	return c.withoutMovedOnSource(ctx, v), nil
 }

@@ -125,14 +125,18 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 	}))
 }
 
-// Capture returns a snapshot of the current state of a task's share. Unless the target has it, it joins the backlog.
+// interimKey marks the context of a Capture.
+type interimKey struct{}
+
+// Capture returns a snapshot of the current state of a task's share, around a restore. Unless the target has it, it joins
+// the backlog. A new one is interim; see model.Provenance.
 func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Snapshot, error) {
 	since := svc.Now()
 	t, share, err := svc.findToCapture(ctx, pool, t)
 	if err != nil {
 		return btrfs.Snapshot{}, err
 	}
-	return svc.capture(ctx, pool, t, share, since)
+	return svc.capture(context.WithValue(ctx, interimKey{}, true), pool, t, share, since)
 }
 
 // SendWithParts is like Send, and also sends the parts of the snapshot to the places of the tasks.

@@ -83,6 +83,7 @@ func (svc *Service) provenanceOf(
 		return model.Provenance{}, err
 	}
 	provenance := model.Provenance{ID: record.ID, Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
+	provenance.Interim = ctx.Value(interimKey{}) != nil
 	provenance.Gaps = btrfs.DescribeGaps(job.Gaps)
 	if len(job.Suspects) > 0 { // it differs from the last one, perhaps without a change of the share
 		provenance.Sequence = job.Snapshot.OTransID

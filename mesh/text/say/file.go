@@ -33,15 +33,36 @@ func EarlierPaths(r fileapi.FileRestore) string {
 	return quantity.Count(r.EarlierPaths, "path") + " from earlier snapshots, deleted before the folder itself"
 }
 
-// UndoRestore returns the command that reverses r, which must have a SavedSnapshot.
+// UndoRestore returns the command that reverses r, or the zero hint. A single file or folder that is new needs none.
 func UndoRestore(r fileapi.FileRestore) hint.Hint {
-	if r.SavedFolder != "" {
-		return step.RollBack(r.To, r.SavedSnapshot).Remark("returns the whole folder")
+	switch {
+	case r.SavedSnapshot != "":
+		return hint.Restore.For(r.To).With("--at", r.SavedSnapshot).Switch("--overwrite")
+	case r.CanUndo && r.MissingOnly:
+		return RemoveRestored(r.To)
 	}
-	if r.MissingOnly {
-		return step.RollBack(r.SavedShare, r.SavedSnapshot).Remark("returns the whole share")
+	return hint.Hint{}
+}
+
+// RemoveRestored returns the command that removes the entries that the last restore has created at or below a path.
+func RemoveRestored(path string) hint.Hint { return hint.Restore.For(path).Switch("--undo") }
+
+// RestoreUndone states the outcome of an undo, without a final period.
+func RestoreUndone(r fileapi.UndoneRestore, isDry bool, format func(time.Time) string) string {
+	restore := "the restore of " + format(r.RestoredAt)
+	files := quantity.Count(r.RemovedFiles, "file") + " that " + restore + " added to " + r.Path
+	switch {
+	case r.RemovedFiles == 0:
+		return "No unchanged file is left of " + restore + " in " + r.Path
+	case isDry:
+		return "Would remove " + files
 	}
-	return hint.Restore.For(r.To).With("--at", r.SavedSnapshot).Switch("--overwrite")
+	return "Removed " + files
+}
+
+// FilesKept names the files that an undo leaves.
+func FilesKept(r fileapi.UndoneRestore) string {
+	return quantity.Count(r.KeptFiles, "file") + " changed since, in use or immutable: " + SomePaths(r.Kept, r.KeptFiles)
 }
 
 // SomePaths lists the first of count paths on one line.

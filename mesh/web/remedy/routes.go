@@ -75,6 +75,7 @@ var routes = []route{
 	{hint.Acknowledge.Switch("--snapshot"), Acknowledge, "/?do=acknowledge-all&share={1}&snapshot={snapshot}"},
 	{hint.Acknowledge, Acknowledge, "/?do=acknowledge-all&from={from}&only={*}"},
 	{hint.Restore.Switch("--as"), "Restore as a new share…", "/?do=restore&share={1}&snapshot={at}&as={as}&pool={pool}" + tolerance},
+	{hint.Restore.Switch("--undo"), "Undo restore…", "/?do=undo-restore&path={1}"},
 	{hint.Restore.Switch("--test"), "Choose a copy to test", "/receive"},
 	{hint.Verify.Switch("--cancel"), "", ""},
 	{hint.Verify, "Verify…", "/?do=verify&share={1}"},

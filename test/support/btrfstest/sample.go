@@ -2,10 +2,13 @@ package btrfstest
 
 import (
 	"context"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/cespare/xxhash/v2"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/ignore"
@@ -27,11 +30,45 @@ func (f *Fake) CountLosses(ctx context.Context, r btrfs.LossRequest) (losses btr
 		if now, exists := after[name]; !exists || now != content {
 			losses.Lost++
 		}
+		if _, exists := after[name]; !exists && r.ListsGone {
+			losses.Gone = append(losses.Gone, before.refOf(name))
+		}
 	}
 	if r.SampleBytes > 0 && losses.Lost >= r.SampleFrom {
 		losses.Sample, err = sampleOf(before, after.watchedBy(r)).Examine(ctx, before, after, r.SampleBytes)
 	}
 	return losses, err
+}
+
+// refOf derives an inode number from the path. All files have the same time.
+func (f files) refOf(name string) btrfs.FileRef {
+	return btrfs.FileRef{Size: int64(len(f[name])), Inode: xxhash.Sum64String(name)}
+}
+
+// NewFiles mirrors [btrfs.Pool.NewFiles]. A file is new if its path is.
+func (f *Fake) NewFiles(_ context.Context, r btrfs.NewFilesRequest) (found []btrfs.FileRef, _ error) {
+	before, after, err := f.compared(btrfs.CountRequest{Before: r.Since, After: r.In})
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		if _, existed := before[name]; !existed && r.Looks[after.refOf(name).FileLook] {
+			found = append(found, after.refOf(name))
+		}
+	}
+	return found, err
+}
+
+// ReadBlock mirrors [btrfs.Pool.ReadBlock].
+func (f *Fake) ReadBlock(subvolume btrfs.UUID, file btrfs.FileRef, offset int64, size int) ([]byte, error) {
+	all, err := f.FilesOf(subvolume)
+	if err != nil {
+		return nil, err
+	}
+	for name, content := range all {
+		if files(all).refOf(name) == file {
+			rest := content[min(int(offset), len(content)):]
+			return []byte(rest[:min(size, len(rest))]), nil
+		}
+	}
+	return nil, fs.ErrNotExist
 }
 
 func (f files) watchedBy(r btrfs.LossRequest) files {

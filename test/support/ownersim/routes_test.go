@@ -33,6 +33,7 @@ var unsimulated = map[string]string{
 	"RoutePoolForget":       "does what RouteTaskArchive does, for a source disk that visits; the simulation has none",
 	"RouteTidy":             "deletes whole shares, which the oracle takes for a loss; the drills cover it",
 	"RouteInviteRevoke":     "ends an invite that nobody has used",
+	"RouteFileUndo":         "the simulated pools have no inodes; the drills and package browse test it",
 	"RouteShareConvert":     "the simulated pools have no plain folders, leases or open files; the drills and package btrfs test it",
 }
 
