@@ -125,7 +125,7 @@ func TestFailback_OfAnAttackedShareDoesNotCountAsARollback(t *testing.T) {
 		b.HandOverAll(a)
 		a.Succeeds(a.TryFailback(b))
 		time.Sleep(time.Minute)
-		if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been brought back") {
+		if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been rolled back") {
 			a.T.Errorf("status calls the attack reversed: %s", warnings)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))

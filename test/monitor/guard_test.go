@@ -347,7 +347,7 @@ func TestGuard_SwapWithARestoredShareReversesTheAlarm(t *testing.T) {
 		a.Cluster.Advance(11 * time.Minute)
 
 		for _, m := range []*meshtest.Member{a, b} {
-			m.WantMention("have since been brought back")
+			m.WantMention("have since been rolled back")
 			if warnings := fmt.Sprint(m.Overview().Warnings); strings.Contains(warnings, "--before-alarm") {
 				a.T.Errorf("%s still suggests a rollback: %s", m.Name, warnings)
 			}

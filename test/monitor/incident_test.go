@@ -85,7 +85,7 @@ func TestIncident_SlowAttackWhilePeerIsOff(t *testing.T) {
 		a.WantExactly("docs", meshtest.NumberedFiles(0, 100, "good"))
 		time.Sleep(3 * time.Minute)
 		wantAlarms(a, 1)
-		a.WantMention("have since been brought back")
+		a.WantMention("have since been rolled back")
 	})
 }
 

@@ -31,7 +31,7 @@ func restoreAccident(t *testing.T, scripts accident.Accident, place string) {
 	f := lab.NewFileLab(t, 1<<30)
 	scratch := t.TempDir()
 	whole := filepath.Join(scratch, "whole")
-	f.Shell(scripts.Setup + "; mkdir ballast; touch ballast/{1..200}; cp -a . " + whole) // no alarm keeps a snapshot on the source
+	f.Shell(scripts.Setup + "; mkdir ballast; echo | tee ballast/{1..120}; cp -a . " + whole) // no alarm keeps a snapshot on the source
 	if place == "usb" {
 		f.A.Must("vault", "add", place, scratch+"/vault", "--key-file", scratch+"/key", "--yes")
 	}

@@ -145,7 +145,7 @@ func TestRollback_BeforeAlarmReversesAnUndoThatBroughtTheAttackBack(t *testing.T
 		time.Sleep(time.Minute)
 		undoRollback(a, "docs")
 		time.Sleep(time.Minute)
-		if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been brought back") {
+		if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been rolled back") {
 			a.T.Errorf("status calls the attack reversed: %s", warnings)
 		}
 		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
@@ -199,7 +199,7 @@ func TestRollback_StopsWhileTheAttackContinues(t *testing.T) {
 			withUnequalPlaces(t, func(a, _ *meshtest.Member, good map[string]string, _ func()) {
 				a.WantRefusal(rollBackUnderAttack(a, 105), problem.CodeRestoreIncomplete)
 				a.Cluster.Advance(6 * time.Minute)
-				if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been brought back") {
+				if warnings := fmt.Sprint(a.Overview().Warnings); strings.Contains(warnings, "since been rolled back") {
 					a.T.Errorf("status calls the attack reversed: %s", warnings)
 				}
 				a.Succeeds(a.TryRollback(repeat))

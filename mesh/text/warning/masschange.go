@@ -79,7 +79,7 @@ func (svc *Service) massChangeCondition(at alarmPlace, subject string, a model.A
 	switch {
 	case shown.Reversed:
 		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject), hint.List{at.acknowledge(a.Snapshot)},
-			counted+", and have since been brought back. The "+pinned, a.Lost, a.Files, at.name, phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
+			counted+", and have since been rolled back or restored. The "+pinned, a.Lost, a.Files, at.name, phrase.Snapshot(a.Snapshot), phrase.PlaceAt(at.place))
 	case shown.Scrambled > 0:
 		c = apiview.Condition(warncode.GuardMassChange, phrase.Of(subject),
 			hint.Given(at.rollBack, at.restore(a.Snapshot), at.acknowledge(a.Snapshot)),
