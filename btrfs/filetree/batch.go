@@ -2,7 +2,6 @@ package filetree
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -48,10 +47,10 @@ func NewBatch(base *Destination, keepsTime func(dir string) bool) *Batch {
 	return &Batch{base: base, keepsTime: keepsTime, hosts: map[string]*host{}}
 }
 
-// NewWriter returns a writer for a tree whose root stands for an existing directory; see Destination.Host. The directories
-// of the tree that exist only lead to its other entries. Of two trees with the same path, the first counts.
-// A writer that is closed before Commit adds nothing.
-func (b *Batch) NewWriter(dir string) (*Writer, error) {
+// NewWriter returns a writer for a tree whose root stands for an existing directory; see Destination.Host. leads selects the
+// directories of the tree that exist, or that an earlier tree adds, by their paths relative to dir. Of two trees with the same
+// path, the first counts. A writer that is closed before Commit adds nothing.
+func (b *Batch) NewWriter(dir string, leads func(rel string) bool) (*Writer, error) {
 	at, err := b.host(dir)
 	if err != nil {
 		return nil, err
@@ -61,6 +60,9 @@ func (b *Batch) NewWriter(dir string) (*Writer, error) {
 		return nil, err
 	}
 	w.isBatched = true
+	if w.fidelity == exact { // elsewhere, only creating an entry in its own directory shows whether that accepts its name
+		w.leads = leads
+	}
 	b.trees = append(b.trees, batchTree{w, dir})
 	return w, nil
 }
@@ -138,11 +140,8 @@ func (b *Batch) Commit(flagger *Flagger) (omitted []string, _ error) {
 		return nil, err
 	}
 	for _, t := range b.finished() {
-		if err := b.Record.tree(t.staging.content(), t.at); err != nil {
-			return nil, err
-		}
 		f := filler{batch: b, tree: t, wasPresent: map[string]bool{}}
-		if err := f.fillDir(t.staging.content(), t.dest.node, "."); err != nil {
+		if err := f.run(); err != nil {
 			return nil, err
 		}
 		omitted = append(omitted, f.taken...)
@@ -260,64 +259,4 @@ func (b *Batch) Close() error {
 	}
 	clear(b.hosts)
 	return err
-}
-
-// filler moves the entries of a staged tree that the live one lacks.
-type filler struct {
-	batch      *Batch
-	tree       batchTree
-	wasPresent map[string]bool // relative to the tree
-	taken      []string        // the present ones that were not directories on both sides, relative to the batch
-}
-
-func (f *filler) fillDir(staged, live node, name string) error {
-	f.wasPresent[name] = true
-	from, err := staged.openDir()
-	if err != nil {
-		return err
-	}
-	defer release(from)
-	to, err := live.openDir()
-	if err != nil {
-		return err
-	}
-	defer release(to)
-	restoreTime, err := f.batch.saveTime(to, path.Join(f.tree.at, name))
-	if err != nil {
-		return err
-	}
-	children, err := from.Readdirnames(-1)
-	if err != nil {
-		return err
-	}
-	for _, child := range children {
-		if err := f.fill(node{from, child}, node{to, child}, path.Join(name, child)); err != nil {
-			return err
-		}
-	}
-	return restoreTime()
-}
-
-func (f *filler) fill(staged, live node, name string) error {
-	err := rename(staged, live, false)
-	if err == nil {
-		f.batch.noteAdded(path.Join(f.tree.at, name))
-	}
-	if !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	from, err := staged.stat()
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	to, err := live.stat()
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	if isDir(from) && isDir(to) {
-		return f.fillDir(staged, live, name)
-	}
-	f.wasPresent[name] = true
-	f.taken = append(f.taken, path.Join(f.tree.at, name))
-	return nil
 }

@@ -51,7 +51,7 @@ func fillBatch(t *testing.T, dir string, step func()) {
 	b := NewBatch(base, func(string) bool { return false })
 	defer func() { check(t, b.Close()) }()
 	b.Record = func([]Created) { step() }
-	w, err := b.NewWriter(".")
+	w, err := b.NewWriter(".", func(string) bool { return false })
 	check(t, err)
 	check(t, w.Entry(entry(unix.S_IFDIR, ".")))
 	var last Entry

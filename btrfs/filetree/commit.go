@@ -18,7 +18,7 @@ import (
 func (w *Writer) Commit() error {
 	staged, live := w.staging.content(), w.dest.node
 	if !w.dest.Exists {
-		if err := w.Record.tree(staged, "."); err != nil {
+		if err := w.Record.trees(stagedTree{staged, "."}); err != nil {
 			return err
 		}
 	}

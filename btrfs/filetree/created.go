@@ -29,22 +29,33 @@ func createdOf(name string, st unix.Stat_t) Created {
 // It must not keep the slice. A nil Recorder wants none.
 type Recorder func([]Created)
 
-// tree records a staged tree whose root will have the given path.
-func (record Recorder) tree(root node, name string) error {
+// stagedTree is a staged entry, with the path that it will have.
+type stagedTree struct {
+	root node
+	path string
+}
+
+// trees records staged entries with their contents.
+func (record Recorder) trees(staged ...stagedTree) error {
 	if record == nil {
 		return nil
 	}
 	const maxPending = 1024
 	var pending []Created
-	err := walkCreated(root, name, func(c Created) {
+	add := func(c Created) {
 		pending = append(pending, c)
 		if len(pending) == maxPending {
 			record(pending)
 			pending = pending[:0]
 		}
-	})
+	}
+	for _, one := range staged {
+		if err := walkCreated(one.root, one.path, add); err != nil {
+			return err
+		}
+	}
 	record(pending)
-	return err
+	return nil
 }
 
 func walkCreated(n node, name string, visit func(Created)) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -50,6 +51,10 @@ type Writer struct {
 	late []lateFlags // see Flagger
 
 	isBatched bool // a Batch flushes it
+	// leads, if not nil, selects the directories below the root that are not staged, because they only lead to other entries.
+	// Those are staged in the root under their positions in loose, which has their paths relative to the root, or "".
+	leads func(rel string) bool
+	loose []string
 }
 
 // openEntry is a directory or regular file that is being filled.
@@ -60,6 +65,7 @@ type openEntry struct {
 
 	kept     node // if set, the file is there, and node is yet to be created
 	isReused bool
+	isLead   bool // see Writer.leads; file is then that of the root
 }
 
 // NewWriter returns a writer that replaces dest if it existed when it was opened. The caller must
@@ -88,13 +94,27 @@ func (w *Writer) Entry(e Entry) error {
 	}
 	for len(w.open) > 0 {
 		if parent := w.open[len(w.open)-1]; parent.Path == path.Dir(e.Path) {
-			return w.create(node{parent.file, path.Base(e.Path)}, e)
+			return w.createIn(parent, e)
 		}
 		if err := w.finishLast(); err != nil {
 			return err
 		}
 	}
 	return invalid(e.Path, "no parent directory")
+}
+
+func (w *Writer) createIn(parent openEntry, e Entry) error {
+	isLoose := parent.isLead || (w.leads != nil && len(w.open) == 1)
+	if !isLoose {
+		return w.create(node{parent.file, path.Base(e.Path)}, e)
+	}
+	rel, _ := Rel(w.root.Path, e.Path)
+	if e.IsDir() && w.leads(rel) {
+		w.open = append(w.open, openEntry{Entry: e, file: parent.file, isLead: true})
+		return nil
+	}
+	w.loose = append(w.loose, rel)
+	return w.create(node{parent.file, strconv.Itoa(len(w.loose) - 1)}, e)
 }
 
 func (w *Writer) createRoot(e Entry) error {
@@ -142,6 +162,9 @@ func (w *Writer) DiscardFile() error {
 	w.open = w.open[:len(w.open)-1]
 	w.Entries--
 	release(last.file)
+	if rel, _ := Rel(w.root.Path, last.Path); len(w.loose) > 0 && w.loose[len(w.loose)-1] == rel {
+		w.loose[len(w.loose)-1] = ""
+	}
 	at := cmp.Or(last.kept, last.node)
 	return os.NewSyscallError("unlink", unix.Unlinkat(fd(at.dir), at.name, 0))
 }
@@ -278,6 +301,9 @@ func (w *Writer) Data(c Chunk) error {
 func (w *Writer) finishLast() (err error) {
 	last := w.open[len(w.open)-1]
 	w.open = w.open[:len(w.open)-1]
+	if last.isLead {
+		return nil
+	}
 	defer func() { err = errors.Join(err, last.file.Close()) }()
 	if last.IsRegular() {
 		if err := last.file.Truncate(last.Size); err != nil {

@@ -34,7 +34,11 @@ func (a adding) stage(ctx context.Context, r *restoring, s stream, kept *filetre
 	if err != nil {
 		return err
 	}
-	w, err := a.NewWriter(a.relative(path.Join(s.at, s.root)))
+	isPlanned := map[string]bool{}
+	for _, e := range s.entries {
+		isPlanned[e.path] = true
+	}
+	w, err := a.NewWriter(a.relative(path.Join(s.at, s.root)), func(dir string) bool { return !isPlanned[path.Join(s.root, dir)] })
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 )
@@ -24,26 +26,34 @@ func (h *history) scopeIn(ctx context.Context, dir string, aspect Aspect, base *
 	if !isConnected {
 		return everything()
 	}
-	var spots []filetree.Spot
-	for _, c := range chains {
-		q := CompareQuery{Dir: dir, Aspect: aspect}
-		for _, s := range c.snapshots {
-			if s.isLive() {
-				q.live = h.liveStore()
-			} else {
-				q.Snapshots = append(q.Snapshots, s.origin)
-			}
-		}
-		more, err := c.holder.Store.Compare(ctx, q)
-		if err != nil {
-			if log := h.browser.Log; log != nil {
-				log.Info("snapshots not compared; reading all their entries", "place", c.holder.String(), "err", err)
-			}
-			return everything()
-		}
-		spots = append(spots, more...)
+	spots := make([][]filetree.Spot, len(chains))
+	var all errgroup.Group
+	for i, c := range chains {
+		all.Go(func() (err error) {
+			spots[i], err = h.compare(ctx, c, CompareQuery{Dir: dir, Aspect: aspect})
+			return err
+		})
 	}
-	return filetree.NewScope(spots)
+	if all.Wait() != nil {
+		return everything()
+	}
+	return filetree.NewScope(slices.Concat(spots...))
+}
+
+// compare completes q with the states of a chain, and runs it. It logs a failure.
+func (h *history) compare(ctx context.Context, c *chain, q CompareQuery) ([]filetree.Spot, error) {
+	for _, s := range c.snapshots {
+		if s.isLive() {
+			q.live = h.liveStore()
+		} else {
+			q.Snapshots = append(q.Snapshots, s.origin)
+		}
+	}
+	spots, err := c.holder.Store.Compare(ctx, q)
+	if log := h.browser.Log; err != nil && log != nil {
+		log.Info("snapshots not compared; reading all their entries", "place", c.holder.String(), "err", err)
+	}
+	return spots, err
 }
 
 // chain is a sequence of states that one holder can compare.

@@ -24,6 +24,8 @@ type VaultSnapshot struct {
 
 // Vault is a Store on a repository. Each query takes one read session.
 type Vault struct {
+	Listings *stored.Listings // may be nil
+
 	snapshots []Snapshot
 	readable  map[btrfs.UUID]VaultSnapshot // by origin
 	read      func(context.Context, func(context.Context, *repo.Reader) error) error
@@ -51,9 +53,9 @@ func (v *Vault) open(ctx context.Context, r *repo.Reader, origin btrfs.UUID) (*s
 		return nil, fmt.Errorf("snapshot %s is no longer available", origin)
 	}
 	if s.dir != nil {
-		return stored.At(r, *s.dir), nil
+		return stored.At(v.Listings.Over(r), *s.dir), nil
 	}
-	return stored.Open(ctx, r, s.Root, s.Path)
+	return stored.Open(ctx, v.Listings.Over(r), s.Root, s.Path)
 }
 
 // Stat implements Store.
@@ -119,8 +121,8 @@ func (v *Vault) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
 			if err != nil {
 				return err
 			}
-			page := vaultPage{origin: origin, limit: q.Limit, matches: q.matcher(), only: q.Only, identifies: q.Identify, found: found}
-			if err := current.WalkChanged(ctx, previous, q.Range, page.visit); err != nil {
+			page := vaultPage{origin: origin, limit: q.Limit, matches: q.matcher(), identifies: q.Identify, found: found}
+			if err := current.WalkChanged(ctx, previous, q.Range, q.Only, page.visit); err != nil {
 				return err
 			}
 			found = mergeMatches(found, page.added, q.Limit)
@@ -139,7 +141,6 @@ type vaultPage struct {
 	origin       btrfs.UUID
 	limit        int
 	matches      func(string) bool
-	only         filetree.Scope // see SearchQuery
 	identifies   bool
 	found, added []Match
 }
@@ -148,9 +149,6 @@ func (p *vaultPage) visit(e filetree.Entry) error {
 	preceding, isKnown := findMatch(p.found, e.Path)
 	if preceding+len(p.added) >= p.limit {
 		return fs.SkipAll
-	}
-	if len(p.only) > 0 && !p.only.Touches(e.Path) {
-		return fs.SkipDir
 	}
 	if !isKnown && p.matches(e.Path) {
 		e.Xattrs = nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs/filetree"
 	"btrmesh/vault/format"
 	"btrmesh/vault/repo"
 )
@@ -148,6 +149,8 @@ func (t *Tree) eachChild(ctx context.Context, at place, n *Node, visit func(plac
 type comparison struct {
 	before, after *Tree
 	skipsEqual    bool // omit the names whose nodes are identical, and so everything below them
+	// only, unless it is empty, omits the names that it does not touch.
+	only filetree.Scope
 }
 
 // eachPair calls visit for each name in either of two directories, in order. A node is nil where its side lacks
@@ -171,6 +174,10 @@ func (c comparison) eachPair(ctx context.Context, at place, old, now *Node, visi
 		if c.skipsEqual && bytes.Equal(rawOld.JSON, rawNow.JSON) {
 			continue
 		}
+		child := after.join(max(rawOld.Name, rawNow.Name))
+		if len(c.only) > 0 && !c.only.Touches(child.path) {
+			continue
+		}
 		oldChild, err := before.decode(rawOld)
 		if err != nil {
 			return err
@@ -179,7 +186,7 @@ func (c comparison) eachPair(ctx context.Context, at place, old, now *Node, visi
 		if err != nil {
 			return err
 		}
-		if err := visit(after.join(max(rawOld.Name, rawNow.Name)), oldChild, newChild); err != nil {
+		if err := visit(child, oldChild, newChild); err != nil {
 			return err
 		}
 	}

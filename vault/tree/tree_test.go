@@ -84,7 +84,7 @@ var everything = filetree.Range{Dir: ".", Recursive: true}
 
 func walked(t *testing.T, tree, previous *Tree, r filetree.Range) (paths []string) {
 	t.Helper()
-	must(t, tree.WalkChanged(t.Context(), previous, r, func(e filetree.Entry) error {
+	must(t, tree.WalkChanged(t.Context(), previous, r, nil, func(e filetree.Entry) error {
 		paths = append(paths, e.Path)
 		return nil
 	}))

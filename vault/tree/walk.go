@@ -11,12 +11,12 @@ import (
 // Walk visits the paths of r in the order of [filetree.Compare], until visit returns an error or fs.SkipAll.
 // fs.SkipDir omits the paths below the visited one. A directory that does not exist has no paths.
 func (t *Tree) Walk(ctx context.Context, r filetree.Range, visit func(filetree.Entry) error) error {
-	return t.WalkChanged(ctx, nil, r, visit)
+	return t.WalkChanged(ctx, nil, r, nil, visit)
 }
 
 // WalkChanged is like Walk, but omits the paths whose nodes are identical in previous, which may be nil. It does
-// not read the directories that the two trees share.
-func (t *Tree) WalkChanged(ctx context.Context, previous *Tree, r filetree.Range, visit func(filetree.Entry) error) error {
+// not read the directories that the two trees share. Unless only is empty, it also omits the paths that it does not touch.
+func (t *Tree) WalkChanged(ctx context.Context, previous *Tree, r filetree.Range, only filetree.Scope, visit func(filetree.Entry) error) error {
 	old, err := previous.findDir(ctx, r.Dir)
 	if err != nil {
 		return err
@@ -25,7 +25,7 @@ func (t *Tree) WalkChanged(ctx context.Context, previous *Tree, r filetree.Range
 	if err != nil || now == nil {
 		return err
 	}
-	w := walker{before: previous, after: t, skipsEqual: true, selection: r, visit: visit}
+	w := walker{before: previous, after: t, skipsEqual: true, only: only, selection: r, visit: visit}
 	if err := w.walk(ctx, place{path: r.Dir}, old, now); !errors.Is(err, fs.SkipAll) {
 		return err
 	}

@@ -17,6 +17,7 @@ func (v *Vault) Hold(ctx context.Context) (release func()) {
 		if v.holds.Add(-1) > 0 {
 			return
 		}
+		v.listings.Clear()
 		if r := v.opened(); r != nil {
 			r.EndRound(ctx)
 		}

@@ -177,7 +177,9 @@ func (v *Vault) Files(history []model.Snapshot) browse.Store {
 	read := func(ctx context.Context, do func(context.Context, *repo.Reader) error) error {
 		return v.readChosen(ctx, chosen, do)
 	}
-	return fileStore{browse.NewVault(slices.Clip(snapshots), read), v, byOrigin}
+	store := browse.NewVault(slices.Clip(snapshots), read)
+	store.Listings = &v.listings
+	return fileStore{store, v, byOrigin}
 }
 
 // fileStore tells a deleted snapshot from a damaged one.

@@ -22,6 +22,7 @@ import (
 	"btrmesh/vault/format"
 	"btrmesh/vault/recoverykey"
 	"btrmesh/vault/repo"
+	"btrmesh/vault/tree"
 )
 
 // Vault is one vault. It is safe for concurrent use.
@@ -37,7 +38,8 @@ type Vault struct {
 	edits     atomic.Uint64 // counts the snapshots whose facts have changed since
 	isVisited bool          // it belongs to a Visit, and has no local files
 
-	holds atomic.Int32 // see Hold
+	holds    atomic.Int32  // see Hold
+	listings tree.Listings // until the last hold ends
 
 	// Turns, which are held across I/O. One that is listed earlier is taken first, and after any session has begun.
 	probing  chan struct{}
