@@ -177,14 +177,17 @@ func (a *Archive) AddNote(suffix, text string, modified time.Time) error {
 	if err := a.finishMember(); err != nil {
 		return err
 	}
-	name := a.name
-	if len(name)+len(suffix) > maxName {
-		name = "archive"
-	}
-	h := paxHeader{kind: tar.TypeReg, name: name + suffix, size: int64(len(text)), mode: 0o644, modified: Time{Sec: modified.Unix()}}
+	h := paxHeader{kind: tar.TypeReg, name: noteName(a.name, suffix), size: int64(len(text)), mode: 0o644, modified: Time{Sec: modified.Unix()}}
 	a.padding = tarPadding(h.size)
 	_, err := a.w.Write(append(h.encode(), text...))
 	return err
+}
+
+func noteName(tree, suffix string) string {
+	if len(tree)+len(suffix) > maxName {
+		return "archive" + suffix
+	}
+	return tree + suffix
 }
 
 // Finish ends the archive.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
@@ -124,7 +125,24 @@ func (h *history) deletedBelow(ctx context.Context, snapshots []*snapshot, isAny
 			found = append(found, inside...)
 		}
 	}
-	return h.withParts(ctx, found, gone, SearchQuery{Range: filetree.Range{Dir: h.path, After: q.After}})
+	found, err = h.withParts(ctx, found, gone, SearchQuery{Range: filetree.Range{Dir: h.path, After: q.After}})
+	if q.findsMoves {
+		h.markMovedParts(found, gone)
+	}
+	return found, err
+}
+
+// markMovedParts sets movedTo in the sightings of those parts that were renamed within the live share.
+func (h *history) markMovedParts(found []sighting, parts []*part) {
+	for _, p := range parts {
+		to := h.newPathOf(p)
+		if to == "" || h.isPresent(p.Path) {
+			continue
+		}
+		if i := slices.IndexFunc(found, func(s sighting) bool { return s.Entry.Path == p.Path }); i >= 0 {
+			found[i].movedTo = to
+		}
+	}
 }
 
 // isGone reports whether a part was deleted, and no deleted directory above it stands for it.

@@ -5,12 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"path"
-	"slices"
 
 	"btrmesh/btrfs/filetree"
-	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/shell"
@@ -23,41 +20,135 @@ func (h *history) baseName() string {
 
 // Download is a fileapi.Downloader.
 func (b *Browser) Download(ctx context.Context, req fileapi.DownloadFile, start func(fileapi.Attachment) io.Writer) error {
-	_, err := withHistory(ctx, b, req.Path, "", func(h *history) (struct{}, error) {
-		t, err := h.selectTree(ctx, req.At, tolerance{missing: req.AllowMissing})
+	return b.download(ctx, req, nil, tarFormat, start)
+}
+
+// DownloadZip is like Download.
+func (b *Browser) DownloadZip(ctx context.Context, req fileapi.DownloadZip, start func(fileapi.Attachment) io.Writer) error {
+	return b.download(ctx, req.DownloadFile, req.Only, zipFormat, start)
+}
+
+func (b *Browser) download(
+	ctx context.Context, req fileapi.DownloadFile, only []fileapi.SelectedFile, format archiveFormat, start func(fileapi.Attachment) io.Writer,
+) error {
+	_, err := withHistory(ctx, b, req.Path, "", func(h *history) (_ struct{}, err error) {
+		d := &bundle{history: h, accept: tolerance{missing: req.AllowMissing}}
+		if len(only) > 0 {
+			err = d.addSelection(ctx, only)
+		} else {
+			err = d.addTree(ctx, h, h.path, req.At)
+		}
 		if err != nil {
 			return struct{}{}, err
 		}
-		mayBeOutdated := h.isIncomplete()
-		if req.At == "" {
-			if t, err = t.withEarlier(ctx, earlierQuery{}); err != nil {
-				return struct{}{}, err
-			}
-		}
-		if err := t.settle(ctx, false); err != nil {
+		if err := d.complete(ctx); err != nil {
 			return struct{}{}, err
 		}
-		if mayBeOutdated { // a download has no way to deliver both the data and an error
-			return struct{}{}, t.refuseUncertain()
-		}
-		t.warnings = append(t.warnings, phrase.Each(t.earlier.failures)...)
-		if h.isIncomplete() {
-			t.warnings = append(t.warnings, "not every place could be searched for files that were deleted earlier")
-		}
-		h.noteGaps(ctx)
-		a := fileapi.Attachment{Name: shell.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
-		for _, warning := range append(t.knownWarnings(), phrase.Each(t.journalWarnings(ctx))...) {
+		first := d.first.root
+		a := fileapi.Attachment{Name: shell.EscapePath(h.baseName()), SizeBytes: first.Entry.Size, Snapshot: first.snapshot.name}
+		for _, warning := range d.knownWarnings(ctx) {
 			a.WarningLines += shell.Plain(warning.String()) + "\n"
 		}
-		if e := t.root.Entry; e.IsRegular() {
-			a.Version = fmt.Sprintf("%s-%d-%d.%d", t.root.snapshot.origin, e.Size, e.Modified.Sec, e.Modified.Nsec)
-			return struct{}{}, t.copyContent(ctx, start(a))
+		if e := first.Entry; e.IsRegular() && len(only) == 0 {
+			a.Version = fmt.Sprintf("%s-%d-%d.%d", first.snapshot.origin, e.Size, e.Modified.Sec, e.Modified.Nsec)
+			return struct{}{}, d.first.copyContent(ctx, start(a))
 		}
-		a.Name += ".tar"
+		a.Name += string(format)
 		a.SizeBytes = -1
-		return struct{}{}, t.archive(ctx, start(a))
+		return struct{}{}, d.archive(ctx, format, start(a))
 	})
 	return err
+}
+
+// bundle is everything that a download reads.
+type bundle struct {
+	history *history // of the requested path
+	accept  tolerance
+
+	first    selection // the first that was chosen
+	trees    []bundledTree
+	files    []bundledFiles
+	warnings []phrase.Text // apart from those of the trees
+}
+
+// bundledTree is a path that its own history has chosen.
+type bundledTree struct {
+	tree
+	shift     shift // here is in the requested share
+	isAnyTime bool
+}
+
+// bundledFiles is the plan for the selected files of one subvolume.
+type bundledFiles struct {
+	plan
+	shift shift // as in bundledTree
+}
+
+// addTree adds the path of own, which has the given name in the requested share.
+func (d *bundle) addTree(ctx context.Context, own *history, name, at string) error {
+	t, err := own.selectTree(ctx, at, d.accept)
+	if err != nil {
+		return err
+	}
+	d.noteChosen(t.selection)
+	d.trees = append(d.trees, bundledTree{t, shiftBetween(name, own.path), at == ""})
+	return nil
+}
+
+func (d *bundle) noteChosen(s selection) {
+	if d.first.history == nil {
+		d.first = s
+	}
+}
+
+// complete adds the earlier files of deleted folders. It fails if a place that was not searched may have newer versions, because
+// a download has no way to deliver both the data and an error.
+func (d *bundle) complete(ctx context.Context) error {
+	h := d.history
+	mayBeOutdated := h.isIncomplete()
+	for i := range d.trees {
+		t := &d.trees[i]
+		if err := t.addEarlier(ctx); err != nil {
+			return err
+		}
+	}
+	for i := range d.trees {
+		t := &d.trees[i]
+		if err := t.settle(ctx, false); err != nil {
+			return err
+		}
+		t.warnings = append(t.warnings, phrase.Each(t.earlier.failures)...)
+		for _, s := range t.earlier.moved[:min(len(t.earlier.moved), maxNamedPaths)] {
+			t.warnings = append(t.warnings, phrase.Sprintf("%s is left out, because it has only moved to %s",
+				shell.EscapePath(s.Entry.Path), shell.EscapePath(s.movedTo)))
+		}
+	}
+	if err := h.settle(ctx); err != nil {
+		return err
+	}
+	if mayBeOutdated {
+		return tree{selection: d.first}.refuseUncertain()
+	}
+	if h.isIncomplete() {
+		d.warnings = append(d.warnings, "not every place could be searched for files that were deleted earlier")
+	}
+	h.noteGaps(ctx)
+	return nil
+}
+
+// addEarlier gives a deleted folder the files that a restore would bring. One that was only renamed stays whole.
+func (t *bundledTree) addEarlier(ctx context.Context) error {
+	if !t.isAnyTime {
+		return nil
+	}
+	completed, err := t.withEarlier(ctx, earlierQuery{skipsMoved: t.history.share.Dir != ""})
+	if err != nil {
+		return err
+	}
+	if hasLostFiles := completed.checkNotMoved() == nil; hasLostFiles {
+		t.tree = completed
+	}
+	return nil
 }
 
 func (s selection) copyContent(ctx context.Context, w io.Writer) error {
@@ -69,70 +160,4 @@ func (s selection) copyContent(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	return content.Finish()
-}
-
-// warningsSuffix ends the name of the file that lists the warnings about an archive. A browser shows no headers.
-const warningsSuffix = ".WARNINGS.txt"
-
-// knownWarnings returns the shortfalls of t that are known before it is read.
-func (t tree) knownWarnings() []phrase.Text {
-	warnings := slices.Concat(t.warnings, phrase.Each(t.history.library.excusedWarnings()))
-	for _, p := range t.parts {
-		if p.State != nesting.Found && !p.Tentative {
-			warnings = append(warnings, phrase.Of(leftEmpty(p.Path)))
-		}
-	}
-	return warnings
-}
-
-func (t tree) archive(ctx context.Context, w io.Writer) error {
-	archive := filetree.NewArchive(w, t.history.path, t.history.baseName())
-	result, err := t.fetch(ctx, archive, ctx.Err, nil)
-	if err != nil {
-		return err
-	}
-	warnings := slices.Clone(t.warnings)
-	empty := result.stubs
-	if err := t.earlier.entries[nil].archive(ctx, archive); err != nil {
-		return err
-	}
-	for _, p := range t.parts {
-		content, found := t.contents[p]
-		switch {
-		case p.Tentative && !empty[p.Path]: // it did not exist at the time
-		case found:
-			inner, err := content.fetch(ctx, shiftedSink{archive, shift{here: p.Path, there: "."}}, ctx.Err, nil)
-			if err != nil {
-				return err
-			}
-			delete(empty, p.Path)
-			for stub := range inner.stubs {
-				empty[path.Join(p.Path, stub)] = true
-			}
-			if err := t.earlier.entries[p].archive(ctx, archive); err != nil {
-				return err
-			}
-			warnings = append(warnings, p.warnings()...)
-		case p.HasExactPath():
-			empty[p.Path] = true
-		default:
-			warnings = append(warnings, phrase.Of(leftEmpty(p.Path)))
-		}
-	}
-	top := t.root.Entry
-	for _, name := range slices.Sorted(maps.Keys(empty)) {
-		placeholder := filetree.Metadata{Mode: top.Mode &^ 0o077, UID: top.UID, GID: top.GID, Modified: top.Modified}
-		if err := archive.Entry(filetree.Entry{Path: name, Metadata: placeholder}); err != nil {
-			return err
-		}
-		warnings = append(warnings, phrase.Of(leftEmpty(name)))
-	}
-	if len(warnings) > 0 {
-		text := phrase.Sprintf("Warnings about %s from snapshot %s:\n- %s\n", t.history.subject(),
-			phrase.Snapshot(t.root.snapshot.name), phrase.Join(warnings, "\n- "))
-		if err := archive.AddNote(warningsSuffix, text.String(), t.history.browser.Now); err != nil {
-			return err
-		}
-	}
-	return archive.Finish()
 }

@@ -21,8 +21,8 @@ const maxSharesAtOnce = 4
 
 // shareQuestion is put to each share.
 type shareQuestion struct {
-	// ask returns the entries for a history that has snapshots, and whether it has left out others.
-	ask func(context.Context, *history) (entries []fileapi.FileEntry, hasMore bool, _ error)
+	// ask completes the answer for a history that has snapshots.
+	ask func(context.Context, *history, *fileapi.FoundFiles) error
 	// newestFirst limits the snapshots of the first round, unless it is 0.
 	newestFirst int
 }
@@ -121,16 +121,20 @@ func (s *survey) round(ctx context.Context, share Share, isFirst bool) (fileapi.
 		answer.Partial = true
 	}
 	if len(h.snapshots) > 0 {
-		entries, hasMore, err := s.ask(ctx, h)
-		if err != nil {
+		answer.ShareDeleted = h.isShareDeleted()
+		if err := s.ask(ctx, h, &answer); err != nil {
 			answer.Problem = problem.AsError(err).Msg
 		}
-		answer.Entries = append(answer.Entries, entries...)
-		answer.More = hasMore
 	}
 	h.needAll()
 	h.noteGaps(ctx)
 	return answer, gaps()
+}
+
+// isShareDeleted reports whether the share of h is missing from a pool that can be read.
+func (h *history) isShareDeleted() bool {
+	isPoolReadable := slices.ContainsFunc(h.holders, func(at *holder) bool { return at.Takes && at.Err == nil })
+	return isPoolReadable && h.share.Dir == "" && h.browser.placesOf(h.share, ".", true)[0].share.Dir == ""
 }
 
 func isFar(at Location) bool { return at.Remote || model.IsVault(at.Pool) }

@@ -99,3 +99,35 @@ func TestRecentDeletions_ListsTheNewestFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestRecentDeletions_CountsAllButCompanions(t *testing.T) {
+	f := newFixture(t, "mkdir d; touch d/._a d/a d/._b d/b d/c ._orphan")
+	f.shell(f.share, "mkdir d")
+	var got fileapi.FoundFiles
+	err := f.RecentDeletions(t.Context(), fileapi.ListDeletions{Limit: 2}, func(found fileapi.FoundFiles) error {
+		got = found
+		return nil
+	})
+	if err != nil || len(got.Entries) != 2 || got.DeletedIn["d"] != 3 || got.DeletedIn["."] != 1 {
+		t.Errorf("got %q of %v, %v", pathsOf(got), got.DeletedIn, err)
+	}
+	all, err := f.RecentDeletionsIn(t.Context(), "photos")
+	const want = "._orphan:deleted d/a:deleted d/b:deleted d/c:deleted"
+	if err != nil || strings.Join(slices.Sorted(slices.Values(pathsOf(all))), " ") != want {
+		t.Errorf("got %q, %v", pathsOf(all), err)
+	}
+}
+
+func TestRecentDeletions_TellsADeletedShareFromAnAbsentPool(t *testing.T) {
+	f := newFixture(t, "touch file")
+	f.Shares[0].Dir = ""
+	for want, poolErr := range map[string]error{".:deleted": nil, "": errors.New("not mounted")} {
+		f.Shares[0].Locations = func(context.Context) []Location {
+			return []Location{{Appliance: "nas-a", Store: f.local, Takes: true, Err: poolErr}, {Appliance: "nas-b", Store: f.local}}
+		}
+		got, err := f.RecentDeletionsIn(t.Context(), "photos")
+		if err != nil || strings.Join(pathsOf(got), " ") != want {
+			t.Errorf("with the error %v of its pool: got %q, %v", poolErr, pathsOf(got), err)
+		}
+	}
+}

@@ -52,13 +52,16 @@ func (b *Browser) List(ctx context.Context, req fileapi.ListFiles) (fileapi.File
 				parts = slices.DeleteFunc(parts, func(p *part) bool { return h.isPresent(p.Path) })
 			}
 			found, err = h.withParts(ctx, found, parts, SearchQuery{Range: children})
+			if req.Compare {
+				h.markMovedParts(found, parts)
+			}
 		}
 		if at == nil {
 			h.needAll()
 		}
 		list := h.page(found, limit, at)
 		if err == nil && req.Compare && dir.Entry.IsDir() {
-			h.markSince(ctx, list.Entries, found, children)
+			err = h.markSince(ctx, list.Entries, found, children)
 		}
 		return list, err
 	})

@@ -86,17 +86,23 @@ func (f *refilling) isRightVersion(e found) bool {
 		isFurtherIn := !nesting.Contains(boundary, e.walk.at)
 		return isFurtherIn && (nesting.Contains(boundary, e.name) || nesting.Contains(e.name, boundary))
 	})
-	mayBeScrambled := f.req.At == "" && e.history.followsAttack(e.snapshot)
-	if crossesSubvolumes || mayBeScrambled || e.snapshot.age > e.walk.unseen {
+	if crossesSubvolumes || e.snapshot.age > e.walk.unseen {
 		return false
 	}
-	content := e.history.selectSeen(e.sighting, e.walk.at)
-	h := content.history
-	if f.req.At == "" && h.isSaved(e.snapshot) && h.isLive() { // see newestUnsaved
+	return e.history.selectSeen(e.sighting, e.walk.at).isChosenFor(f.req.At)
+}
+
+// isChosenFor is the part of isRightVersion that concerns only the newest sighting of a path, and a user's text.
+func (s selection) isChosenFor(text string) bool {
+	h, seen := s.history, s.root
+	if text == "" && (h.followsAttack(seen.snapshot) || h.isRejected(seen.snapshot)) {
 		return false
 	}
-	mayLackFiles := e.Entry.IsDir() && (!e.filter().IsZero() || !content.unreadable().IsEmpty())
-	return !mayLackFiles && !content.isDamaged() && !f.passesOver(h, e.snapshot) && !h.mayBeUnreadable()
+	if text == "" && h.isSaved(seen.snapshot) && h.isLive() { // see newestUnsaved
+		return false
+	}
+	mayLackFiles := seen.Entry.IsDir() && (!seen.filter().IsZero() || !s.unreadable().IsEmpty())
+	return !mayLackFiles && !s.isDamaged() && !h.mayBeUnreadable()
 }
 
 // fitsCompanions reports whether each file with which an entry must agree is absent, or comes from the same snapshot.

@@ -76,9 +76,7 @@ func isAboutOneEntry(err error) bool {
 // selectEntry chooses a file or tree in the snapshot in which it was seen or, if no time was given, in the
 // newest intact one.
 func (f *refilling) selectEntry(ctx context.Context, name string, seen *snapshot) (tree, error) {
-	places := f.browser.placesOf(f.history.share, name, !f.history.share.isReplica())
-	h := newHistory(f.history.library, places[0].share, places[0].path)
-	h.span(ctx, places)
+	h := f.history.historyOf(ctx, name)
 	at := ""
 	if f.req.At != "" {
 		at = seen.name

@@ -79,6 +79,9 @@ func (h *history) presentNames(ctx context.Context, present *snapshot, files, ar
 		if _, isKnown := known[s.holder]; !isKnown {
 			known[s.holder] = h.translate(ctx, byKey, own, s.holder, slices.Concat(files, arrived))
 		}
+		if known[s.holder] == nil {
+			known[s.holder] = h.lastNames(ctx, s.holder, arrived)
+		}
 		if to, isMoved := known[s.holder][keyOf(s.Match)]; isMoved {
 			destinations[s.Entry.Path] = to
 		}
@@ -143,6 +146,26 @@ func (h *history) translate(ctx context.Context, byKey map[fileKey]string, from,
 		}
 	}
 	return translated
+}
+
+// lastNames stands in for translate if a holder has no snapshot in common with the share, like the replica from which a failover
+// made it. It returns the keys of those arrivals that look the same in the holder's newest snapshot. The result is not nil.
+func (h *history) lastNames(ctx context.Context, at *holder, arrived []sighting) map[fileKey]string {
+	names := map[fileKey]string{}
+	i := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !s.isBatch && slices.Contains(s.holders, at) })
+	if i < 0 {
+		return names
+	}
+	looks := map[string]fileLook{}
+	for _, s := range arrived {
+		looks[s.Entry.Path] = lookOf(s.Match)
+	}
+	for name, key := range h.keysIn(ctx, at, h.snapshots[i], slices.Collect(maps.Keys(looks))) {
+		if key.look == looks[name] {
+			names[key] = name
+		}
+	}
+	return names
 }
 
 // dropOldLinks removes the destinations that were hard links to their file before it went missing.

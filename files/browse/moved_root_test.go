@@ -171,3 +171,34 @@ func TestList_CallsNothingMovedInACopyOfTheShare(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestList_MarksARenamedFolderAsMoved(t *testing.T) {
+	l := newScopeLab(t)
+	l.shell(l.share, movedFiles)
+	l.replicate(l.source, l.target)
+	l.shell(l.share, "mv album Italy; mv inbox/y .; rm -r inbox kept")
+	list, err := l.List(t.Context(), fileapi.ListFiles{Path: "photos", Compare: true})
+	l.must(err)
+	var got []string
+	for _, e := range list.Entries {
+		if e.Since == fileapi.FileDeleted {
+			got = append(got, fmt.Sprintf("%s>%s %t", e.Path, e.MovedTo, e.PartlyMoved))
+		}
+	}
+	if want := []string{"album>Italy false", "inbox> true", "kept> false"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestDownloadZip_LeavesOutMovedFilesUnlessAllHaveMoved(t *testing.T) {
+	l := newScopeLab(t)
+	l.shell(l.share, "mkdir trip renamed; echo 1 >trip/a; echo 2 >trip/b; echo 3 >renamed/c")
+	l.replicate(l.source, l.target)
+	l.shell(l.share, "mv trip/a .; rm -r trip; mv renamed new")
+	if got := l.filesInZip("photos/trip"); !strings.HasSuffix(got, "trip/a is left out, because it has only moved to a trip/b=2") {
+		t.Errorf("the deleted folder has %s", got)
+	}
+	if got := l.filesInZip("photos/renamed"); got != "renamed/c=3" {
+		t.Errorf("the renamed folder has %s", got)
+	}
+}

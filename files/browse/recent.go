@@ -22,17 +22,58 @@ func (b *Browser) RecentDeletions(ctx context.Context, req fileapi.ListDeletions
 	if err != nil {
 		return err
 	}
+	return b.askShares(ctx, b.distinctShares(), shareQuestion{ask: b.askForDeletions(limit), newestFirst: newestDeletions}, send)
+}
+
+// RecentDeletionsIn is like RecentDeletions for one share. It returns only the last answer, and has no page size.
+func (b *Browser) RecentDeletionsIn(ctx context.Context, share string) (last fileapi.FoundFiles, _ error) {
+	places, err := b.resolve(share, "")
+	if err != nil {
+		return last, err
+	}
+	err = b.askShares(ctx, []Share{places[0].share}, shareQuestion{ask: b.askForDeletions(maxMovedPaths)}, func(found fileapi.FoundFiles) error {
+		last = found
+		return nil
+	})
+	return last, err
+}
+
+// askForDeletions returns the question for at most limit deleted paths, and as many moved ones.
+func (b *Browser) askForDeletions(limit int) func(context.Context, *history, *fileapi.FoundFiles) error {
 	since := b.Now.AddDate(0, 0, -fileapi.RecentDays)
-	ask := func(ctx context.Context, h *history) ([]fileapi.FileEntry, bool, error) {
+	return func(ctx context.Context, h *history, answer *fileapi.FoundFiles) error {
 		entries, isCut, err := h.missingSince(ctx, since)
+		entries = fileapi.WithoutCompanions(entries)
+		if answer.ShareDeleted {
+			entries = append(entries, h.describeDeletedShare(ctx, since)...)
+		}
 		slices.SortStableFunc(entries, fileapi.NewestDeletionFirst)
 		deleted := seq.Filter(entries, func(e fileapi.FileEntry) bool { return e.MovedTo == "" })
 		moved := seq.Filter(entries, func(e fileapi.FileEntry) bool { return e.MovedTo != "" })
-		kept := slices.Concat(deleted[:min(len(deleted), limit)], moved[:min(len(moved), limit)])
-		slices.SortStableFunc(kept, fileapi.NewestDeletionFirst)
-		return kept, isCut || len(kept) < len(entries), err
+		answer.Entries = append(answer.Entries, slices.Concat(deleted[:min(len(deleted), limit)], moved[:min(len(moved), limit)])...)
+		slices.SortStableFunc(answer.Entries, fileapi.NewestDeletionFirst)
+		answer.More = isCut || len(answer.Entries) < len(entries)
+		answer.DeletedIn = map[string]int64{}
+		for _, e := range deleted {
+			answer.DeletedIn[path.Dir(e.Path)]++
+		}
+		return err
 	}
-	return b.askShares(ctx, b.distinctShares(), shareQuestion{ask: ask, newestFirst: newestDeletions}, send)
+}
+
+// describeDeletedShare returns the entry for the top of a share that is gone, unless a share around it stands for it. Nothing
+// records the time of that deletion, so it is recent while a task awaits the share, or while its last snapshot is.
+func (h *history) describeDeletedShare(ctx context.Context, since time.Time) []fileapi.FileEntry {
+	isPart := slices.ContainsFunc(h.browser.placesOf(h.share, ".", true)[1:], func(outer place) bool { return !outer.share.IsRedundant })
+	whole := wholeSnapshots(h.finishedSnapshots())
+	if isPart || len(whole) == 0 || (h.share.Recreate == nil && whole[0].taken.Before(since)) {
+		return nil
+	}
+	roots := h.stat(ctx, StatQuery{Path: "."}, copiesOf(whole[0]))
+	if len(roots) == 0 {
+		return nil
+	}
+	return []fileapi.FileEntry{h.describeMissing(ctx, roots[0], whole[0])}
 }
 
 // missingSince returns the paths of one subvolume that went missing after a time, including nested subvolumes as a whole.

@@ -28,14 +28,23 @@ func (b *Browser) Search(ctx context.Context, req fileapi.SearchFiles, send func
 	if err != nil {
 		return err
 	}
-	ask := func(ctx context.Context, h *history) ([]fileapi.FileEntry, bool, error) {
+	ask := func(ctx context.Context, h *history, answer *fileapi.FoundFiles) error {
 		q := SearchQuery{Range: filetree.Range{Dir: ".", Recursive: true}, Words: words.below(h.share.Path), Limit: limit + 1}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err != nil {
-			return nil, false, err
+			return err
 		}
-		entries, err := h.describeFates(ctx, found[:min(len(found), limit)])
-		return entries, len(found) > limit, err
+		answer.More = len(found) > limit
+		found = found[:min(len(found), limit)]
+		if answer.ShareDeleted {
+			for _, s := range found {
+				answer.Entries = append(answer.Entries, h.describeMissing(ctx, s, s.snapshot))
+			}
+			return nil
+		}
+		entries, err := h.describeFates(ctx, found)
+		answer.Entries = append(answer.Entries, entries...)
+		return err
 	}
 	return b.askShares(ctx, shares, shareQuestion{ask: ask}, send)
 }

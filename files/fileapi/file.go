@@ -73,6 +73,19 @@ type DownloadFile struct {
 	NoLimit      bool `query:"no_bwlimit"`    // see Bandwidth
 }
 
+// DownloadZip is like DownloadFile, but its archives have the ZIP format.
+type DownloadZip struct {
+	DownloadFile
+	// Only selects some entries below the directory Path, with their contents. They take the place of At.
+	Only []SelectedFile
+}
+
+// SelectedFile is one entry of a selection.
+type SelectedFile struct {
+	Path string // relative to the directory of the request
+	At   string // as in ListFiles
+}
+
 // Bandwidth selects the limits of a restore that fetches data.
 type Bandwidth struct {
 	// NoLimit lifts the limits of this appliance and its tasks. The limit that a holder has set still applies.
@@ -170,6 +183,8 @@ type FileEntry struct {
 	// MovedTo is the last path of a missing entry that has moved within its subvolume, and may have been deleted there. It is
 	// relative to the share, like Path, and set only on request.
 	MovedTo string `json:"moved_to,omitempty"`
+	// PartlyMoved marks a missing directory whose files have moved in part, or to several places. It is set only with Since.
+	PartlyMoved bool `json:"-"`
 	// GoneAt is a time by which a missing entry was gone. It is set only in FoundFiles.
 	GoneAt time.Time `json:"gone_at,omitzero"`
 }

@@ -31,6 +31,11 @@ type FoundFiles struct {
 	More    bool        `json:"more,omitempty"`     // the limit has cut Entries short
 	Problem phrase.Text `json:"problem,omitempty"`  // why the share could not be fully searched
 
+	// ShareDeleted means that the share itself is missing. Among the deletions, the entry "." then stands for it.
+	ShareDeleted bool `json:"-"`
+	// DeletedIn counts the deleted entries of each directory, including those that the limit has cut. A search leaves it nil.
+	DeletedIn map[string]int64 `json:"-"`
+
 	Partial bool `json:"partial,omitempty"` // only some local snapshots were searched; a later answer for the share replaces this one
 	Pending int  `json:"pending"`           // the shares whose last answer is yet to come
 }

@@ -43,6 +43,15 @@ func (a *API) RecentDeletions(ctx context.Context, req fileapi.ListDeletions, se
 	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.RecentDeletions(ctx, req, send) })
 }
 
+// RecentDeletionsIn returns all recent deletions of one share.
+func (a *API) RecentDeletionsIn(ctx context.Context, share string) (found fileapi.FoundFiles, err error) {
+	err = a.svc.Files.Browse(ctx, func(b *browse.Browser) (err error) {
+		found, err = b.RecentDeletionsIn(ctx, share)
+		return err
+	})
+	return found, err
+}
+
 // DiffSnapshots returns one page of the changes between two snapshots.
 func (a *API) DiffSnapshots(ctx context.Context, req fileapi.DiffSnapshots) (fileapi.SnapshotDiff, error) {
 	return askBrowser(ctx, a, (*browse.Browser).Diff, req)
@@ -112,6 +121,12 @@ func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []fileapi.Res
 func (a *API) DownloadFile(ctx context.Context, req fileapi.DownloadFile, start func(fileapi.Attachment) io.Writer) error {
 	ctx = operation.WithUnlimited(ctx, req.NoLimit)
 	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error { return b.Download(ctx, req, start) })
+}
+
+// DownloadZip is like DownloadFile.
+func (a *API) DownloadZip(ctx context.Context, req fileapi.DownloadZip, start func(fileapi.Attachment) io.Writer) error {
+	ctx = operation.WithUnlimited(ctx, req.NoLimit)
+	return a.svc.Files.BrowsePromptly(ctx, func(ctx context.Context, b *browse.Browser) error { return b.DownloadZip(ctx, req, start) })
 }
 
 func askBrowser[Req, Resp any](

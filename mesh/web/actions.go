@@ -170,7 +170,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	form.JoinGroups(r.Form, built.Fields)
 	sessionOf(r.Context()).Data.secrets.Restore(r.Form, built.Fields)
 	form.ApplyAnswers(r.Form, built.Fields)
-	f := &form.State{Form: built, Action: form.ActionURL(r, built), Back: v.url(r)}
+	f := &form.State{Form: built, Action: form.ActionURL(r, built), Back: v.url(r), Hidden: form.CarriedValues(r, built)}
 	f.Previewed = cmp.Or(f.Previewed, r.PostFormValue(form.PreviewedParam)) // it lasts until there is another preview
 	f.KeepUntouched(r.Form)
 	f.Narrow(r)

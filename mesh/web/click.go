@@ -141,7 +141,7 @@ func (c *click) serve(handler http.Handler, r *http.Request, now func() time.Tim
 // identifyClick returns a hash of a request that submits a form of a loaded page. It leaves the body readable, and leaves a
 // body that is too large or unreadable for the handler to report.
 func (s *Server) identifyClick(r *http.Request) (key [sha256.Size]byte, isClick bool) {
-	if r.Method != http.MethodPost {
+	if r.Method != http.MethodPost || r.URL.Path == downloadPath { // a click keeps its response in memory
 		return key, false
 	}
 	limit := int64(maxBodyBytes)

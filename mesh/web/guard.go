@@ -13,6 +13,8 @@ import (
 	"btrmesh/mesh/core/control"
 )
 
+const sizeRefusal = "This form has more than 4 MiB. Go back and select fewer files, or their folder."
+
 // ServeHTTP implements http.Handler. It sets the security headers, checks the host name and limits
 // the body size for every request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -23,6 +25,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-store")
 	if !s.allowsHost(r.Host) {
 		http.Error(w, hostRefusal, http.StatusForbidden)
+		return
+	}
+	if r.ContentLength > maxBodyBytes {
+		http.Error(w, sizeRefusal, http.StatusRequestEntityTooLarge)
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
@@ -43,7 +49,8 @@ func (s *Server) routes() http.Handler {
 	open.HandleFunc("GET /login", s.logIn)
 	open.HandleFunc("POST /login", s.logIn)
 	open.Handle("/", s.loggedIn(closed))
-	closed.HandleFunc("GET /files/download", s.download)
+	closed.HandleFunc("GET "+downloadPath, s.download)
+	closed.HandleFunc("POST "+downloadPath, s.download)
 	closed.HandleFunc("GET "+thumbnailPath, s.picture(preview.Thumbnail))
 	closed.HandleFunc("GET "+exactPath, s.picture(preview.ExactThumbnail))
 	closed.HandleFunc("GET "+picturePath, s.picture(preview.Screen))

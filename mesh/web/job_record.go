@@ -3,7 +3,9 @@ package web
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/form"
@@ -40,8 +42,30 @@ func originOf(ctx context.Context) jobOrigin {
 	return found
 }
 
-// RepeatURL returns the form that repeats an interrupted job. Its URL always has a query, which names the action.
-func (j *job) RepeatURL() string { return j.Form + "&" + continuesParam + "=" + j.ID }
+// RepeatURL returns the form that repeats an interrupted job. It leaves out a selection, which may be too long for a URL.
+func (j *job) RepeatURL() string {
+	page, query := j.request()
+	query.Del(selectParam)
+	return withQuery(page, query) + "&" + continuesParam + "=" + j.ID // the query always names the action
+}
+
+// request returns the page and the parameters of the form that has started j.
+func (j *job) request() (page string, query url.Values) {
+	page, encoded, _ := strings.Cut(j.Form, "?")
+	query, _ = url.ParseQuery(encoded) // withOrigin has encoded it
+	return page, query
+}
+
+// selectionOf returns the selection of a job, or nil.
+func (js *jobs) selectionOf(id string) []string {
+	for _, j := range js.list() {
+		if j.ID == id {
+			_, query := j.request()
+			return query[selectParam]
+		}
+	}
+	return nil
+}
 
 // load lists the jobs that were running when the daemon stopped. It precedes any other use of js.
 func (js *jobs) load(stored []state.WebJob) {

@@ -161,3 +161,14 @@ func TestJobs_SuccessIsShownOnOnePage(t *testing.T) {
 		}
 	})
 }
+
+func TestJob_RepeatsASelectionWithAShortURL(t *testing.T) {
+	var js jobs
+	js.load([]state.WebJob{{ID: "J", Form: "/restore?do=restore-files&select=%2Fa&select=%2Fb&share=docs"}})
+	if got := js.list()[0].RepeatURL(); got != "/restore?do=restore-files&share=docs&continues=J" {
+		t.Errorf("it is repeated at %s", got)
+	}
+	if got := js.selectionOf("J"); len(got) != 2 || got[1] != "/b" {
+		t.Errorf("its selection is %q", got)
+	}
+}

@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"btrmesh/files/fileapi"
-	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
 )
@@ -166,18 +164,3 @@ func (s *Server) changes(r *http.Request) (any, error) {
 
 // otherWay is a button on an error page.
 type otherWay struct{ Label, URL string }
-
-func (s *Server) download(w http.ResponseWriter, r *http.Request) {
-	at := locationOf(r)
-	disableProxyBuffering(w)
-	req := fileapi.DownloadFile{Path: at.address(), At: at.At, AllowMissing: r.FormValue("allow_missing") == "true"}
-	err := control.ServeDownload(w, r, req, s.API.DownloadFile)
-	if err == nil {
-		return
-	}
-	failure := page{Tab: r.URL.Path, Fault: problem.AsError(err)}
-	if failure.Fault.Code == problem.CodePartMissing && !req.AllowMissing {
-		failure.OtherWay = &otherWay{Label: "Download the rest", URL: at.URL("/files/download") + "&allow_missing=true"}
-	}
-	s.write(w, r, "fault", failure.Fault.Status(), failure)
-}

@@ -70,6 +70,8 @@ type fileRow struct {
 	FolderURL string    // empty unless it is a folder
 	MovedTo   string    // relative to the share; empty unless it has only moved
 
+	PartlyMoved bool // see fileapi.FileEntry
+
 	RestoreURL string // empty if it did not exist then, or has only moved
 	IsDirect   bool   // it replaces nothing, so the restore needs no form
 	SelectAt   string // the restore point for a selection; empty for the last version of a deleted file
@@ -88,6 +90,9 @@ func (r fileRow) Dir() string {
 func (r fileRow) CanView() bool {
 	return r.File.Type == fileapi.FileRegular && r.Since != fileapi.FileAdded
 }
+
+// CanDownload reports whether the snapshot of the row has it.
+func (r fileRow) CanDownload() bool { return r.Since != fileapi.FileAdded }
 
 // elementKey returns a short form of text that is valid in the ID of an element.
 func elementKey(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
@@ -129,7 +134,7 @@ func (s *Server) listFiles(ctx context.Context, b *fileBrowser) (after string, e
 	return list.Next, nil
 }
 
-// listDeleted reads on while moved entries leave the page short, up to a limit.
+// listDeleted reads on while hidden entries leave the page short, up to a limit.
 func (s *Server) listDeleted(ctx context.Context, b *fileBrowser) (after string, _ error) {
 	req := fileapi.ListFiles{Path: b.Folder().address(), At: b.At, Deleted: true, Recursive: true, Moves: true, After: b.after}
 	for _, req.Limit = range []int{filesPerPage, fileapi.DefaultFilePage, fileapi.MaxFilePage} {
@@ -137,8 +142,11 @@ func (s *Server) listDeleted(ctx context.Context, b *fileBrowser) (after string,
 		if err != nil {
 			return "", err
 		}
+		if list.Next != "" && req.Limit < fileapi.MaxFilePage && slices.ContainsFunc(list.Entries, fileapi.FileEntry.MayBeCompanion) {
+			continue // their files may follow on a longer page
+		}
 		b.Snapshot = list.At
-		for _, entry := range list.Entries {
+		for _, entry := range fileapi.WithoutCompanions(list.Entries) {
 			if len(b.Rows) == filesPerPage {
 				return after, nil
 			}
@@ -168,6 +176,7 @@ func (b fileBrowser) entryRow(list fileapi.FileList, entry fileapi.FileEntry) fi
 	if list.At == nil {
 		row.LastSeen = entry.TakenAt
 	}
+	row.PartlyMoved = entry.PartlyMoved
 	if entry.MovedTo != "" {
 		subvolume := strings.TrimSuffix(b.Path, cleanPath(list.Path))
 		row.MovedTo = path.Join(subvolume, entry.MovedTo)
@@ -280,6 +289,9 @@ func (b fileBrowser) ToggleMovedURL() string {
 	b.ShowsMoved = !b.ShowsMoved
 	return b.url("after", b.after)
 }
+
+// SelectionURL returns the address that a selection is posted to. It leads back to the same view.
+func (b fileBrowser) SelectionURL() string { return b.url() }
 
 // RestoreFolderURL leads to the form that restores the folder itself.
 func (b fileBrowser) RestoreFolderURL() string {

@@ -137,25 +137,26 @@ func forceField(to *bool) *form.Field {
 	return f
 }
 
-// restoreFiles restores each value of the parameter "select", which is SNAPSHOT/PATH, to its original place.
+// restoreFiles restores each file of a selection to its original place.
 func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
-	var files []location
-	for _, value := range r.Form["select"] {
-		snapshot, file, _ := strings.Cut(value, "/")
-		files = append(files, locationOf(r).In(file, snapshot))
+	chosen, err := s.selectionOf(r)
+	if err != nil {
+		return nil, err
 	}
-	if len(files) == 0 {
-		return nil, problem.Usage("no file is selected. Go back and tick the files to restore.")
-	}
-	intro, err := s.describeSelection(r.Context(), files)
+	intro, err := s.describeSelection(r.Context(), chosen)
 	if err != nil {
 		return nil, err
 	}
 	var overwrite bool
 	var bandwidth fileapi.Bandwidth
-	count := s.locale().Count(int64(len(files)), "item")
+	name := s.locale().nameOf(chosen)
 	restore := func(ctx context.Context, j *job) (form.Outcome, error) {
 		defer s.searches.forget()
+		files, err := s.filesOf(ctx, chosen)
+		if err != nil {
+			return form.Outcome{}, err
+		}
+		count := s.locale().Count(int64(len(files)), "item")
 		result, err := s.API.RestoreFiles(ctx, restoresOf(files, overwrite, bandwidth), j.bytes.Store)
 		details := s.locale().describeRestores(result)
 		if err != nil {
@@ -164,9 +165,10 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 		return form.Outcome{Notice: phrase.Sprintf("Restored %s of %s", s.locale().Number(result.Count()), count), Files: details}, nil
 	}
 	return &form.Form{
-		Title: "Restore " + count, Button: "Restore", Fields: []*form.Field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
+		Title: "Restore " + name, Button: "Restore", Carried: []string{selectParam},
+		Fields: []*form.Field{overwriteField(&overwrite), noLimitField(&bandwidth.NoLimit)},
 		Intro:  phrase.Each(append(intro, "Each goes to its original place. Files that exist stay as they are unless you choose to overwrite.")),
-		Submit: func(ctx context.Context) (form.Outcome, error) { return s.jobs.run(ctx, "Restoring "+count, restore) },
+		Submit: func(ctx context.Context) (form.Outcome, error) { return s.jobs.run(ctx, "Restoring "+name, restore) },
 	}, nil
 }
 
@@ -191,38 +193,36 @@ func restoresOf(files []location, overwrite bool, bandwidth fileapi.Bandwidth) (
 	return reqs
 }
 
-// describeSelection returns one sentence for each restore point that files come from.
-func (s *Server) describeSelection(ctx context.Context, files []location) (sentences []string, err error) {
-	var firsts []location
-	names := map[string][]string{}
-	for _, file := range files {
-		if names[file.At] == nil {
-			firsts = append(firsts, file)
-		}
-		names[file.At] = append(names[file.At], file.Path)
-	}
-	for _, file := range firsts {
-		list, err := s.API.ListFiles(ctx, fileapi.ListFiles{Path: file.address(), At: file.At, Limit: 1})
-		if err != nil {
-			return nil, err
-		}
-		origin := "the newest restore point that has each"
-		if file.At != "" {
-			origin = "the restore point of " + s.locale().When(list.At.TakenAt)
-		}
-		const maxNames = 20
-		all := names[file.At]
-		sentences = append(sentences, "This restores "+say.SomePaths(all[:min(len(all), maxNames)], int64(len(all)))+" from "+origin+".")
-	}
-	return sentences, nil
-}
-
+// describeRestores sums up the result of a selection in a few lines, however many files it has.
 func (l locale) describeRestores(result fileapi.FileRestores) (details []string) {
+	var names, notes []string
+	var count int64
 	for _, r := range result.Restored {
-		details = slices.Concat(details, []string{say.FileRestored(r)}, pathsMoved(r), pathsLeft(r), l.plainEach(r.Warnings), l.undoRefill(r))
+		switch {
+		case r.Unchanged, r.MissingOnly && r.MissingPaths == 0:
+			notes = append(notes, say.FileRestored(r))
+		case r.MissingOnly:
+			count += r.MissingPaths
+			for _, rel := range r.Missing {
+				names = append(names, path.Join(r.To, rel))
+			}
+		default:
+			count++
+			names = append(names, r.To)
+		}
+		notes = slices.Concat(notes, pathsMoved(r), pathsLeft(r), l.plainEach(r.Warnings))
+		details = append(details, l.undoRefill(r)...)
 	}
-	for _, name := range result.Existing {
-		details = append(details, name+" exists and was not overwritten")
+	slices.Sort(notes)
+	details = slices.Concat(slices.Compact(notes), details)
+	if count > 0 {
+		details = slices.Insert(details, 0, "Restored "+say.SomePaths(names[:min(len(names), maxSummarized)], count))
+	}
+	switch existing := result.Existing; {
+	case len(existing) == 1:
+		details = append(details, existing[0]+" exists and was not overwritten")
+	case len(existing) > 1:
+		details = append(details, someFiles(existing)+" exist and were not overwritten")
 	}
 	if result.Unfinished != nil {
 		details = append(details, "The restore of "+result.Unfinished.To+" did not finish")
@@ -232,6 +232,9 @@ func (l locale) describeRestores(result fileapi.FileRestores) (details []string)
 	}
 	return details
 }
+
+// maxSummarized limits the restored paths that the result of a selection names.
+const maxSummarized = 5
 
 // checkRestore performs a dry run, but not the search for missing files, which may take long.
 func (s *Server) checkRestore(ctx context.Context, req fileapi.RestoreFile) error {

@@ -17,6 +17,7 @@ import (
 const (
 	foundPath      = "/restore"
 	filesPerFolder = 12 // until the user asks for all
+	maxSmallFolder = 3  // the entries of a folder that gets no card of its own
 )
 
 // foundPage shows the files of all shares that match some words or, without any, were deleted recently.
@@ -25,10 +26,34 @@ type foundPage struct {
 	paged[foundFolder]
 	Words string
 
+	DeletedShares []deletedShare
+	Totals        []shareTotal // of the shares whose deletions no single card restores
+	Cards         []foundCard  // the folders in Rows
+
 	Moved      int64 // of the recent deletions, those that have only moved
 	ShowsMoved bool
 	CutShort   []string      // shares that have more entries
 	Problems   []phrase.Text // sentences about shares that were not searched
+}
+
+// deletedShare is a share that is missing as a whole.
+type deletedShare struct {
+	location
+	Label    string
+	LastSeen time.Time // its last restore point
+}
+
+// shareTotal counts the recent deletions of a live share.
+type shareTotal struct {
+	location
+	Label string
+	Count int64
+}
+
+// foundCard shows one folder, or all the small ones of a page.
+type foundCard struct {
+	Folder *foundFolder // nil for the small ones
+	Files  []foundFile
 }
 
 // foundFolder is a folder with its entries in the result.
@@ -37,14 +62,18 @@ type foundFolder struct {
 	Label   string    // with its share
 	GoneAt  time.Time // of its newest missing entry; zero if it has none
 	Files   []foundFile
-	showAll bool
+	Deleted int64 // all its recent deletions, listed or not; zero in a search
+	IsLive  bool  // its share is writable here
+	IsCut   bool  // its share has more entries
 }
 
 // foundFile is a path in the newest restore point that has it.
 type foundFile struct {
 	location
-	Entry  fileapi.FileEntry
-	isLive bool // its share is writable here
+	Entry        fileapi.FileEntry
+	Folder       string // the Label of its folder, if its card has several
+	ShareDeleted bool
+	isLive       bool // its share is writable here
 }
 
 func (s *Server) found(r *http.Request) (any, error) {
@@ -55,46 +84,95 @@ func (s *Server) found(r *http.Request) (any, error) {
 	}
 	var folders []foundFolder
 	for _, answer := range p.answers {
-		if answer.More {
-			p.CutShort = append(p.CutShort, answer.Share)
-		}
-		if answer.Problem != "" {
-			p.Problems = append(p.Problems, phrase.Sprintf("%s was not fully searched: %s", answer.Share, answer.Problem))
-		}
-		if p.Words == "" { // a search says where each match is now
-			stayed := seq.Filter(answer.Entries, func(e fileapi.FileEntry) bool { return e.MovedTo == "" })
-			p.Moved += int64(len(answer.Entries) - len(stayed))
-			if !p.ShowsMoved {
-				answer.Entries = stayed
-			}
-		}
-		folders = append(folders, foldersOf(answer)...)
+		folders = append(folders, p.add(answer)...)
 	}
 	slices.SortFunc(folders, func(a, b foundFolder) int {
 		return cmp.Or(b.GoneAt.Compare(a.GoneAt), strings.Compare(a.Label, b.Label))
 	})
 	p.paged = paginate(r, folders, func(f foundFolder) string { return f.Label })
-	for i := range p.Rows {
-		p.Rows[i].showAll = p.Rows[i].Label == p.Filter
-	}
+	p.Cards = cardsOf(p.Rows, p.Filter)
+	p.Totals = seq.Filter(p.Totals, func(total shareTotal) bool {
+		return slices.ContainsFunc(p.Rows, func(f foundFolder) bool { return f.Share == total.Share })
+	})
 	return p, nil
 }
 
-// foldersOf groups the entries of an answer, and puts the last deleted first.
-func foldersOf(answer fileapi.FoundFiles) (folders []foundFolder) {
+// add notes the facts about a share as a whole, and returns its folders.
+func (p *foundPage) add(answer fileapi.FoundFiles) []foundFolder {
 	share := location{Share: shell.UnescapePath(answer.Address)}
+	if answer.More {
+		p.CutShort = append(p.CutShort, answer.Share)
+	}
+	if answer.Problem != "" {
+		p.Problems = append(p.Problems, phrase.Sprintf("%s was not fully searched: %s", answer.Share, answer.Problem))
+	}
+	var entries []fileapi.FileEntry
+	for _, e := range fileapi.WithoutCompanions(answer.Entries) {
+		isMoved := e.MovedTo != "" && p.Words == "" // a search says where each match is now
+		if isMoved {
+			p.Moved++
+		}
+		switch {
+		case e.Path == ".":
+			p.DeletedShares = append(p.DeletedShares, deletedShare{share, answer.Share, e.TakenAt})
+		case !isMoved || p.ShowsMoved:
+			entries = append(entries, e)
+		}
+	}
+	folders := foldersOf(share, answer, entries)
+	total := shareTotal{location: share, Label: answer.Share}
+	for _, count := range answer.DeletedIn {
+		total.Count += count
+	}
+	hasCard := slices.ContainsFunc(folders, func(f foundFolder) bool { return !f.isSmall() && f.Deleted == total.Count })
+	if answer.LiveDir != "" && total.Count > 1 && !hasCard {
+		p.Totals = append(p.Totals, total)
+	}
+	return folders
+}
+
+// foldersOf groups some entries of an answer, and puts the last deleted first.
+func foldersOf(share location, answer fileapi.FoundFiles, entries []fileapi.FileEntry) (folders []foundFolder) {
 	index := map[string]int{}
+	isLive := answer.LiveDir != ""
 	lastGoneFirst := func(a, b fileapi.FileEntry) int { return b.GoneAt.Compare(a.GoneAt) }
-	for _, e := range slices.SortedStableFunc(slices.Values(answer.Entries), lastGoneFirst) {
+	for _, e := range slices.SortedStableFunc(slices.Values(entries), lastGoneFirst) {
 		dir := path.Dir(e.Path)
 		if _, isKnown := index[dir]; !isKnown {
 			index[dir] = len(folders)
-			folders = append(folders, foundFolder{location: share.In(dir, ""), Label: path.Join(answer.Share, dir), GoneAt: e.GoneAt})
+			folders = append(folders, foundFolder{
+				location: share.In(dir, ""), Label: path.Join(answer.Share, dir), GoneAt: e.GoneAt, Deleted: answer.DeletedIn[dir],
+				IsLive: isLive, IsCut: answer.More,
+			})
 		}
 		folder := &folders[index[dir]]
-		folder.Files = append(folder.Files, foundFile{location: share.In(e.Path, e.Snapshot), Entry: e, isLive: answer.LiveDir != ""})
+		file := foundFile{location: share.In(e.Path, e.Snapshot), Entry: e, ShareDeleted: answer.ShareDeleted, isLive: isLive}
+		folder.Files = append(folder.Files, file)
 	}
 	return folders
+}
+
+// cardsOf puts the small folders into one card, in the place of the first. The folder with the label whole shows all its entries.
+func cardsOf(folders []foundFolder, whole string) (cards []foundCard) {
+	packed := -1
+	for _, f := range folders {
+		switch {
+		case f.Label == whole:
+			cards = append(cards, foundCard{&f, f.Files})
+		case !f.isSmall():
+			cards = append(cards, foundCard{&f, f.Files[:min(len(f.Files), filesPerFolder)]})
+		default:
+			if packed < 0 {
+				packed = len(cards)
+				cards = append(cards, foundCard{})
+			}
+			for _, file := range f.Files {
+				file.Folder = f.Label
+				cards[packed].Files = append(cards[packed].Files, file)
+			}
+		}
+	}
+	return cards
 }
 
 // Days is the period of the recent deletions.
@@ -112,31 +190,52 @@ func (p foundPage) ToggleURL() string {
 	return p.URL()
 }
 
-// Key identifies the folder, so that a live update cannot turn a button into that of another.
-func (f foundFolder) Key() string { return elementKey(f.address()) }
+// RestoreURL leads to the form that creates the share again.
+func (d deletedShare) RestoreURL() string {
+	_, name, _ := strings.Cut(d.Share, ":")
+	return link(shareURL(d.Share), "do", "restore", "as", name)
+}
 
-func (f foundFolder) shown() []foundFile {
-	if f.showAll {
-		return f.Files
+// Key identifies the card, so that a live update cannot turn a button into that of another.
+func (c foundCard) Key() string {
+	if c.Folder == nil {
+		return "small"
 	}
-	return f.Files[:min(len(f.Files), filesPerFolder)]
+	return elementKey(c.Folder.address())
 }
 
-// Pictures returns the shown entries that have a thumbnail.
-func (f foundFolder) Pictures() []foundFile { return seq.Filter(f.shown(), foundFile.hasThumbnail) }
+// Pictures returns the entries that have a thumbnail.
+func (c foundCard) Pictures() []foundFile { return seq.Filter(c.Files, foundFile.hasThumbnail) }
 
-// Others returns the remaining shown entries.
-func (f foundFolder) Others() []foundFile {
-	return slices.DeleteFunc(slices.Clone(f.shown()), foundFile.hasThumbnail)
+// Others returns the remaining entries.
+func (c foundCard) Others() []foundFile {
+	return slices.DeleteFunc(slices.Clone(c.Files), foundFile.hasThumbnail)
 }
 
-// Hidden counts the entries that are not shown.
-func (f foundFolder) Hidden() int64 { return int64(len(f.Files) - len(f.shown())) }
+// Hidden counts the listed entries of the folder that the card does not show.
+func (c foundCard) Hidden() int64 {
+	if c.Folder == nil {
+		return 0
+	}
+	return int64(len(c.Folder.Files) - len(c.Files))
+}
 
-// Restorable returns the entries that one button restores.
+func (f foundFolder) isSmall() bool {
+	return len(f.Files) <= maxSmallFolder && f.Deleted <= maxSmallFolder
+}
+
+// DownloadURL returns the address of an archive with the recent deletions.
+func (f foundFolder) DownloadURL() string {
+	return link(downloadPath, "share", f.Share, "path", f.Path, recentParam, "/"+f.Path)
+}
+
+// Restorable returns the matches of a search that one button restores.
 func (f foundFolder) Restorable() []foundFile { return seq.Filter(f.Files, foundFile.CanRestore) }
 
-// Key is like that of a folder.
+// ParentURL returns the page of the entry's folder.
+func (f foundFile) ParentURL() string { return f.In(path.Dir(f.Path), "").BrowseURL() }
+
+// Key is like that of a card.
 func (f foundFile) Key() string { return elementKey(f.At + "/" + f.address()) }
 
 func (f foundFile) hasThumbnail() bool { return f.Entry.Type == fileapi.FileRegular && f.IsPicture() }

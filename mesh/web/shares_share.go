@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/web/remedy"
 	"btrmesh/state/task"
@@ -59,7 +60,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 		return nil, err
 	}
 	family := familyOf(all, of)
-	content := s.openShares.content(r, s.revisionOf(family), func() shareContent { return s.loadShareContent(r, family) })
+	content := s.openShares.content(r, s.revisionOf(family), func() shareContent { return s.loadShareContent(r, all, family) })
 	shown := sharePageOf(s.locale(), all, of, content)
 	shown.Places = withRemoteLinks(shown.Places, appliances)
 	shown.Space = s.spaceOf(r.Context(), family, shown.Places)
@@ -95,7 +96,7 @@ func familyOf(all []subject, of subject) []subject {
 }
 
 // loadShareContent records errors in the result, because the rest of the page is useful without it.
-func (s *Server) loadShareContent(r *http.Request, family []subject) (content shareContent) {
+func (s *Server) loadShareContent(r *http.Request, all, family []subject) (content shareContent) {
 	of := family[0]
 	if !of.hasHistory() {
 		return content
@@ -103,7 +104,7 @@ func (s *Server) loadShareContent(r *http.Request, family []subject) (content sh
 	ctx, silences := problem.WithSilences(r.Context())
 	var browsing sync.WaitGroup
 	browsing.Go(func() { content.Files = s.browse(ctx, of, browseRequestOf(r)) })
-	history, err := s.historyOf(ctx, of)
+	history, err := s.historyOf(ctx, all, of)
 	browsing.Wait()
 	content.history = history
 	if err != nil {
@@ -113,11 +114,32 @@ func (s *Server) loadShareContent(r *http.Request, family []subject) (content sh
 	return content
 }
 
-func (s *Server) historyOf(ctx context.Context, of subject) ([]control.Snapshot, error) {
+// historyOf returns the restore points of one of all subjects, newest first. After a failover, they go on with those of the copy
+// that has become the share.
+func (s *Server) historyOf(ctx context.Context, all []subject, of subject) ([]control.Snapshot, error) {
 	if !of.hasHistory() {
 		return nil, nil
 	}
-	return s.API.Snapshots(ctx, control.ListSnapshots{Share: of.Address})
+	history, err := s.API.Snapshots(ctx, control.ListSnapshots{Share: of.Address})
+	if err != nil {
+		return nil, err
+	}
+	for _, former := range seq.Filter(all, of.wasMadeFrom) {
+		earlier, err := s.API.Snapshots(ctx, control.ListSnapshots{Share: former.Address})
+		if err != nil {
+			return history, err
+		}
+		history = append(history, seq.Filter(earlier, func(snap control.Snapshot) bool {
+			return !slices.ContainsFunc(history, func(known control.Snapshot) bool { return known.Name == snap.Name })
+		})...)
+		slices.SortStableFunc(history, func(a, b control.Snapshot) int { return b.TakenAt.Compare(a.TakenAt) })
+	}
+	return history, nil
+}
+
+// wasMadeFrom reports whether a failover has made the share from a replica.
+func (of subject) wasMadeFrom(other subject) bool {
+	return of.Replica == nil && other.Replica != nil && other.Pool == of.Pool && other.Replica.PromotedAs == of.Share
 }
 
 // revisionOf returns a text that changes when the restore points or files of some subjects may have.

@@ -184,7 +184,11 @@ func (s *Server) snapshots(r *http.Request) (any, error) {
 }
 
 func (s *Server) timelineOf(r *http.Request, of subject) (pointList, error) {
-	history, err := s.historyOf(r.Context(), of)
+	all, err := s.subjects(r.Context())
+	if err != nil {
+		return pointList{}, err
+	}
+	history, err := s.historyOf(r.Context(), all, of)
 	return listPoints(r, restorePoints{of, history, s.locale()}), err
 }
 

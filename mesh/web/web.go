@@ -43,7 +43,7 @@ const (
 	startTimeout    = 5 * time.Second
 	shutdownTimeout = 2 * time.Second
 	maxHeaderBytes  = 16 << 10
-	maxBodyBytes    = 4 << 20 // fits a URL-encoded configuration for apply
+	maxBodyBytes    = 4 << 20 // fits a URL-encoded configuration for apply, and a page of selected files
 	maxLoginBytes   = 64 << 10
 	maxClients      = 256
 )

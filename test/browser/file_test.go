@@ -3,7 +3,7 @@
 package browser
 
 import (
-	"archive/tar"
+	"archive/zip"
 	"bytes"
 	"crypto/rand"
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 )
 
 // oddName has markup, URL syntax and invalid UTF-8. Pages show it as oddLabel.
@@ -34,6 +35,22 @@ func (l lab) replicate(note string) {
 	l.a.run(l.t, "task", "run", "pictures", "--wait")
 }
 
+// unzip returns the contents of the members of an archive, by name.
+func unzip(t *testing.T, archive []byte) map[string]string {
+	t.Helper()
+	r, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
+	check(t, err)
+	files := map[string]string{}
+	for _, file := range r.File {
+		member, err := file.Open()
+		check(t, err)
+		content, err := io.ReadAll(member)
+		check(t, err)
+		files[file.Name] = string(content)
+	}
+	return files
+}
+
 func (l lab) download() {
 	check(l.t, os.RemoveAll(filepath.Join(l.a.pool, "photos/trip")))
 	l.replicate("newest")
@@ -49,18 +66,8 @@ func (l lab) download() {
 		l.t.Errorf("downloaded %q, want the oldest version", got)
 	}
 
-	archive := tar.NewReader(bytes.NewReader(page.download("main", "Download trip", "trip.tar")))
-	for {
-		header, err := archive.Next()
-		if err != nil {
-			l.t.Fatalf("the archive lacks the photo: %v", err)
-		}
-		if header.Name == "trip/"+oddName {
-			break
-		}
-	}
-	if got, err := io.ReadAll(archive); err != nil || string(got) != photo {
-		l.t.Errorf("the archived photo differs: %d bytes, %v", len(got), err)
+	if got := unzip(l.t, page.download("main", "Download trip", "trip.zip"))["trip/"+oddName]; got != photo {
+		l.t.Errorf("the archived photo differs: %d bytes", len(got))
 	}
 
 	page.click("Compare two times", "Compare")

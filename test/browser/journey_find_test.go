@@ -87,7 +87,7 @@ func playFindDeletedPhoto(t *testing.T, setUp func(*testing.T) (*appliance, stri
 		t.Errorf("the restore took %d clicks", clicks)
 	}
 
-	owner.submit("Restore all 2 in Family Archive/2026/Summer in Italy")
+	owner.submit("Restore all 2 in Family Archive")
 	owner.waitForText("Restored 2 of 2 items")
 	a.wantFile(t, italy+"IMG_4001.JPG", files[italy+"IMG_4001.JPG"])
 	owner.click("Show moved items")

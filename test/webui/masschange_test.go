@@ -346,3 +346,46 @@ func TestWebRoutine_IsUndoneFromThePageOfAPart(t *testing.T) {
 		pageAt(a, "/shares/tank:homes").want("!Warn again")
 	})
 }
+
+//test:full
+func TestWebMassChange_FirstButtonReversesTheWholeIncident(t *testing.T) {
+	attacked, nested, emptied := letters("ada/", 24), letters("", 2), letters("", 40)
+	shares := map[string]map[string]string{"docs": attacked, "docs/inner": nested, "scans": emptied}
+	withShares(t, shares, func(a, _ *meshtest.Browser) {
+		a.Write("docs", letters("bob/", 100))
+		syncAndSettle(a)
+		scramble(a, "docs", attacked)
+		scramble(a, "docs/inner", nested)
+		remove(a, "scans", emptied)
+		syncAndSettle(a)
+		card := warningCards(a, 1)[0]
+		labels, links := card.buttons()
+		if len(labels) > 3 || labels[0] != "Roll back…" {
+			a.T.Fatalf("the buttons are %q", labels)
+		}
+		pageAt(a, links[0]).confirm().want("The rollback is complete")
+		for share, files := range shares {
+			for name := range files {
+				a.WantFile(share, name, letter)
+			}
+		}
+	})
+}
+
+//test:full
+func TestWebMassChange_StaysWhileAFolderRollbackLeavesDamage(t *testing.T) {
+	attacked, nested := letters("ada/", 24), letters("", 2)
+	withShares(t, map[string]map[string]string{"docs": attacked, "docs/inner": nested}, func(a, _ *meshtest.Browser) {
+		a.Write("docs", letters("bob/", 100))
+		syncAndSettle(a)
+		scramble(a, "docs", attacked)
+		scramble(a, "docs/inner", nested)
+		syncAndSettle(a)
+		warningCards(a, 1)[0].click("Roll back only the folder…").confirm()
+		syncAndSettle(a)
+		card := warningCards(a, 1)[0]
+		card.want("!was rolled back")
+		card.click("Roll back…").confirm()
+		a.WantFile("docs/inner", "01.txt", letter)
+	})
+}

@@ -40,3 +40,27 @@ func TestWeb_DeletedViewPagesPastMovedFiles(t *testing.T) {
 		want(target(first, "Show moved items"), "Moved to sam/out/a100", 100)
 	}
 }
+
+//test:full
+func TestWeb_TellsMovedFromDeletedAfterAFailover(t *testing.T) {
+	t.Parallel()
+	a, b, _ := lab.TwoPaired(t)
+	a.MakeShares("home")
+	a.InPool("cd home; mkdir in out; echo 1 >in/moved; echo 2 >in/lost; echo 3 >in/kept")
+	a.Must("protect", "--yes")
+	a.Must("sync")
+	a.InPool("cd home; mv in/moved out; rm in/lost")
+	a.Must("sync")
+	b.Must("failover", "--from", "nas-a", "--all", "--yes")
+	cookie := b.LogIn()
+	for _, page := range []string{"/restore", "/shares/tank:home?deleted=yes"} {
+		var shown string
+		b.Eventually(lab.Patience, "the search ends", func() bool {
+			shown = meshtest.Text(t, b.Page(page, cookie))
+			return !strings.Contains(shown, "Still searching")
+		})
+		if !strings.Contains(shown, "1 moved item hidden") || !strings.Contains(shown, "lost") {
+			t.Errorf("%s shows %s", page, shown)
+		}
+	}
+}

@@ -68,10 +68,7 @@ func (t *takingOver) awaitSource(ctx context.Context) (unsent []revert.Change, e
 		}
 		return nil, t.awaitHandovers(ctx)
 	}
-	for _, name := range namesOf(sharetree.SharesOf(t.senders())) {
-		unsent = append(unsent, revert.Change{Share: name, From: source.Name})
-	}
-	return unsent, nil
+	return t.previewAwaited(ctx)
 }
 
 // checkHandedOver looks for shares that are still in use on a reachable source. A failback refuses them, because

@@ -32,6 +32,9 @@ type Form struct {
 	// Edits means that the fields show stored values rather than proposals. See State.KeepUntouched.
 	Edits bool
 
+	// Carried names the parameters that select the subject but may be too long for a URL. The form posts them back.
+	Carried []string
+
 	Branches []Branch // take the place of Fields and Button
 
 	// Previewed is a choice that preview has made. The browser posts it back as previewedParam.
@@ -93,6 +96,7 @@ type State struct {
 	*Form
 	Action   string // URL to post to
 	Back     string
+	Hidden   url.Values     // the values of Carried
 	Stored   string         // the value of ShownParam
 	Error    *problem.Error // belongs to no field
 	Warnings []phrase.Text  // await confirmation
@@ -266,11 +270,23 @@ func ActionURL(r *http.Request, f *Form) string {
 			query.Del(one.Name)
 		}
 	}
+	for _, name := range f.Carried {
+		query.Del(name)
+	}
 	if f.Explain != nil {
 		query.Del(SharesParam)
 		query.Del(offeredParam)
 	}
 	return samePath(r, query)
+}
+
+// CarriedValues returns the parameters that f posts back.
+func CarriedValues(r *http.Request, f *Form) url.Values {
+	values := url.Values{}
+	for _, name := range f.Carried {
+		values[name] = r.Form[name]
+	}
+	return values
 }
 
 // Branch is a link from a form that only asks which form the user needs.
