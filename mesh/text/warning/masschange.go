@@ -131,6 +131,8 @@ func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
 func (svc *Service) incidentHints(at alarmPlace, a model.Alarm) hint.List {
 	latest := at.changes.Latest()
 	switch {
+	case a.NeedsOwnDecision() && latest.Open().Includes(at.share, a): // one rollback takes it along with the others
+		return hint.Given(svc.rollBackLatest(at), at.acknowledge(a.Snapshot))
 	case a.NeedsOwnDecision():
 		return hint.Given(at.rollBack, at.acknowledge(a.Snapshot))
 	case at.acknowledgeAll.IsZero():
