@@ -47,9 +47,12 @@ func (s *Server) downloadRequest(r *http.Request) (req fileapi.DownloadZip, _ er
 	if err != nil {
 		return req, err
 	}
-	files, err := s.filesOf(r.Context(), chosen)
+	files, isCut, err := s.filesOf(r.Context(), chosen)
 	if err != nil {
 		return req, err
+	}
+	if isCut {
+		return req, problem.Errorf(problem.CodeRestoreIncomplete, "too many files were deleted to list them. Download the folder at an earlier time.")
 	}
 	for _, file := range files { // a page may list just the file itself
 		for !strings.HasPrefix(file.Path, at.Path+"/") && at.Path != "" {

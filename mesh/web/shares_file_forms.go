@@ -152,11 +152,14 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 	name := s.locale().nameOf(chosen)
 	restore := func(ctx context.Context, j *job) (form.Outcome, error) {
 		defer s.searches.forget()
-		files, err := s.filesOf(ctx, chosen)
+		files, isCut, err := s.filesOf(ctx, chosen)
 		if err != nil {
 			return form.Outcome{}, err
 		}
 		count := s.locale().Count(int64(len(files)), "item")
+		if isCut {
+			count += ". More were deleted, so restore again"
+		}
 		result, err := s.API.RestoreFiles(ctx, restoresOf(files, overwrite, bandwidth), j.bytes.Store)
 		details := s.locale().describeRestores(result)
 		if err != nil {

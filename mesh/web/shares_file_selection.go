@@ -57,17 +57,17 @@ func (c fileSelection) folder() location {
 	return c.share.In(c.recent, "")
 }
 
-// filesOf returns the files of a selection. There is at least one.
-func (s *Server) filesOf(ctx context.Context, c fileSelection) (files []location, _ error) {
+// filesOf returns the files of a selection. There is at least one. isCut means that more were deleted than a search returns.
+func (s *Server) filesOf(ctx context.Context, c fileSelection) (files []location, isCut bool, _ error) {
 	if len(c.listed) > 0 {
-		return c.listed, nil
+		return c.listed, false, nil
 	}
 	found, err := s.API.RecentDeletionsIn(ctx, shell.EscapePath(c.share.Share))
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if found.Problem != "" {
-		return nil, problem.Errorf(problem.CodeRestoreIncomplete, "%s was not fully searched: %s", found.Share, found.Problem)
+		return nil, false, problem.Errorf(problem.CodeRestoreIncomplete, "%s was not fully searched: %s", found.Share, found.Problem)
 	}
 	dir := c.folder().Path
 	for _, e := range found.Entries {
@@ -77,9 +77,9 @@ func (s *Server) filesOf(ctx context.Context, c fileSelection) (files []location
 		}
 	}
 	if len(files) == 0 {
-		return nil, problem.Errorf(problem.CodeFileNotFound, "%s has no recently deleted files.", path.Join(found.Share, dir))
+		return nil, false, problem.Errorf(problem.CodeFileNotFound, "%s has no recently deleted files.", path.Join(found.Share, dir))
 	}
-	return files, nil
+	return files, found.More, nil
 }
 
 // nameOf counts the files of a selection, if they are known.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"btrmesh/btrfs/filetree"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/sharetree"
@@ -19,16 +19,17 @@ func (t *takingOver) previewAwaited(ctx context.Context) (changes []revert.Chang
 		return nil, err
 	}
 	source := t.req.Source
+	tasks = seq.Filter(tasks, func(own state.Task) bool { return own.Target == source.ID })
 	for _, s := range slices.SortedFunc(slices.Values(sharetree.SharesOf(t.senders())), byName) {
 		change := revert.Change{Share: s.Operand(), From: source.Name}
 		plan := &revert.Plan{Kind: t.req.kind()}
-		for _, own := range tasks {
-			part, isInside := filetree.Rel(s.Name, t.promotionOf(own).Name)
-			if own.Target != source.ID || !isInside {
+		for _, standIn := range s.WithParts() {
+			i := slices.IndexFunc(tasks, func(own state.Task) bool { return t.promotionOf(own).Name == standIn.Name })
+			if i < 0 {
 				continue
 			}
 			change.InPlace = true
-			conflicts, err := t.Tasks.Conflicts(ctx, own)
+			conflicts, err := t.Tasks.Conflicts(ctx, tasks[i])
 			switch {
 			case ctx.Err() != nil:
 				return nil, context.Cause(ctx)
@@ -37,7 +38,11 @@ func (t *takingOver) previewAwaited(ctx context.Context) (changes []revert.Chang
 			case conflicts.Count > 0:
 				plan.LeavesWork = true
 				unsent := finding.UnsentWork{Appliance: source.Name, Count: conflicts.Count}
-				change.Notices = append(change.Notices, finding.Notice{Part: part, Finding: unsent})
+				notice := finding.Of(unsent)
+				if standIn != s {
+					notice.Part, _ = s.PathOfPart(standIn)
+				}
+				change.Notices = append(change.Notices, notice)
 			}
 		}
 		if change.InPlace {
