@@ -2,9 +2,11 @@ package browse
 
 import (
 	"context"
+	"path"
 	"slices"
 	"strings"
 
+	"btrmesh/internal/shell"
 	unicodeform "btrmesh/internal/spelling"
 )
 
@@ -34,6 +36,15 @@ func (b *Browser) resolveAnyForm(ctx context.Context, given, cwd string) ([]plac
 		}
 	}
 	return places, err
+}
+
+// StoredPath returns an absolute path in a live share in the Unicode form that a snapshot has, or else as it is.
+func (b *Browser) StoredPath(ctx context.Context, name string) string {
+	places, unknown := b.resolveAnyForm(ctx, shell.EscapePath(name), "")
+	if unknown != nil || places[0].share.Dir == "" {
+		return name
+	}
+	return path.Join(places[0].share.Dir, places[0].path)
 }
 
 // formsOf returns a path, and then its other spellings. Each name has its own form, because different programs made them.

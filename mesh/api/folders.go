@@ -9,6 +9,7 @@ import (
 	"btrmesh/files/foldersize"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/space"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/operation"
@@ -27,6 +28,7 @@ func (a *API) MeasureFolders(ctx context.Context, req control.MeasureFolders, se
 	if err != nil {
 		return err
 	}
+	folder = spelling.OnDisk(share.Path, folder)
 	var progress foldersize.Progress
 	measure := func(ctx context.Context) (space.Folders, error) {
 		return a.svc.Space.MeasureFolders(ctx, a.Engine.Pools.Of(pool.UUID, pool.Name), share, folder, &progress)

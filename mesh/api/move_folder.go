@@ -5,7 +5,10 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/btrfs/filetree"
+	"btrmesh/files/browse"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/commands/revert"
 )
 
@@ -43,10 +46,26 @@ func (a *API) findFolder(ctx context.Context, name string, notFound error) (reve
 	for dir := path.Dir(name); dir != "." && dir != "/"; dir = path.Dir(dir) {
 		switch pool, share, err := a.FindShare(ctx, dir); {
 		case err == nil:
-			return revert.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name, Folder: name[len(dir)+1:]}, nil
+			folder, err := a.storedFolder(ctx, share.Path, name[len(dir)+1:])
+			return revert.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name, Folder: folder}, err
 		case problem.AsError(err).Code == problem.CodeAmbiguous:
 			return revert.Target{}, err
 		}
 	}
 	return revert.Target{}, notFound
+}
+
+// storedFolder returns a typed folder of a live share in the Unicode form that its snapshots have, or else the share.
+func (a *API) storedFolder(ctx context.Context, shareDir, folder string) (stored string, err error) {
+	if spelling.Compose(folder) == spelling.Decompose(folder) {
+		return folder, nil
+	}
+	stored = spelling.OnDisk(shareDir, folder)
+	err = a.svc.Files.Browse(ctx, func(b *browse.Browser) error {
+		if rel, isInside := filetree.Rel(shareDir, b.StoredPath(ctx, path.Join(shareDir, stored))); isInside {
+			stored = rel
+		}
+		return nil
+	})
+	return stored, err
 }

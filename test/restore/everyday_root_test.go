@@ -141,3 +141,29 @@ func TestRestore_OverwritesPushNoHistoryOut(t *testing.T) {
 		t.Errorf("%s is gone:\n%s", first, kept)
 	}
 }
+
+//test:full
+func TestTypedName_FindsTheFormOfAMac(t *testing.T) {
+	const typed, stored = "Vid\u00e9os", "Vide\u0301os"
+	f := lab.NewFileLab(t, 1<<30)
+	f.Shell("mkdir " + stored + "; printf one | tee " + stored + "/{a,b}")
+	f.A.Must("protect", "--every", "1h")
+	f.A.Must("sync")
+	for _, args := range [][]string{
+		{"restore", "photos/" + typed}, {"rollback", "photos/" + typed, "--to", "latest", "--yes"},
+	} {
+		for _, deletion := range []string{"rm " + stored + "/a", "rm -r " + stored} {
+			f.Shell(deletion)
+			first := lab.Items[control.Snapshot](f.B, "snapshot", "list", "photos@nas-a")
+			if args[0] == "rollback" {
+				args[3] = first[len(first)-1].Name
+			}
+			f.A.Must(args...)
+			f.WantText(stored+"/a", "one")
+		}
+	}
+	f.A.Must("restore", "photos/"+typed, "--undo", "--dry-run")
+	f.A.Must("file", "ls", "photos/"+typed)
+	f.A.Must("share", "convert", "photos/"+typed)
+	f.Shell("btrfs subvolume show " + stored + "; test $(ls | wc -l) = 1")
+}

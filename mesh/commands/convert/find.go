@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/spelling"
 	"btrmesh/mesh/core/pools"
 )
 
@@ -70,6 +71,11 @@ func (svc *Service) findIn(ctx context.Context, pool *pools.Pool, name string) (
 	disk, hasFolders := pool.Converter()
 	if !hasFolders {
 		return Target{}, fs.ErrNotExist
+	}
+	if path.IsAbs(name) {
+		name = spelling.OnDisk("/", name)
+	} else {
+		name = spelling.OnDisk(pool.Path, name)
 	}
 	folder, err := pools.Read(pool, func() (inplace.Folder, error) { return disk.FindFolder(ctx, name) })
 	if !path.IsAbs(name) {
