@@ -11,9 +11,11 @@ import (
 	"runtime"
 	"slices"
 	"sort"
+	"sync"
 	"time"
 	"unsafe"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs/internal/fstree"
@@ -40,6 +42,9 @@ const (
 	maxProbes = 1 << 16
 )
 
+// probeWorkers is the number of concurrent probes, which also lets a spinning disk sort its seeks.
+const probeWorkers = 4
+
 // Occupancy asks the kernel who owns evenly spread addresses in the data chunks, so its cost does not depend
 // on the number of files, and it needs no quotas. It stops refining the result after budget. It needs
 // CAP_SYS_ADMIN.
@@ -50,26 +55,15 @@ func (p *Pool) Occupancy(ctx context.Context, budget time.Duration) (o Occupancy
 		return Occupancy{}, err
 	}
 	total := chunks[len(chunks)-1].end
-	finder := ownerFinder{fs: p.dir, words: make([]uint64, firstOwnerWords)}
-	hits := map[string]*ExtentGroup{} // Bytes counts probes until they are scaled
-	var probes uint64
-	for start := time.Now(); probes < maxProbes && (probes < minProbes || time.Since(start) < budget); probes++ {
-		if ctx.Err() != nil {
-			return Occupancy{}, context.Cause(ctx)
-		}
-		owners, err := finder.find(chunks.address(spread(probes, total)))
-		if err != nil {
-			return Occupancy{}, err
-		}
-		if len(owners) == 0 {
-			continue
-		}
-		name := groupKey(owners)
-		if hits[name] == nil {
-			hits[name] = &ExtentGroup{Subvolumes: slices.Clone(owners)}
-		}
-		hits[name].Bytes++
+	sample := ownerSample{chunks: chunks, total: total, end: time.Now().Add(budget), hits: map[string]*ExtentGroup{}}
+	var workers errgroup.Group
+	for range probeWorkers {
+		workers.Go(func() error { return sample.probe(ctx, ownerFinder{fs: p.dir, words: make([]uint64, firstOwnerWords)}) })
 	}
+	if err := workers.Wait(); err != nil {
+		return Occupancy{}, err
+	}
+	probes, hits := sample.probes, sample.hits
 	o.Margin = uint64(float64(total) / math.Sqrt(float64(probes)))
 	for _, name := range slices.Sorted(maps.Keys(hits)) {
 		group := *hits[name]
@@ -77,6 +71,54 @@ func (p *Pool) Occupancy(ctx context.Context, budget time.Duration) (o Occupancy
 		o.Groups = append(o.Groups, group)
 	}
 	return o, nil
+}
+
+// ownerSample counts the owners of a prefix of the positions that spread yields.
+type ownerSample struct {
+	chunks dataChunks
+	total  uint64
+	end    time.Time
+
+	mu     sync.Mutex
+	probes uint64
+	hits   map[string]*ExtentGroup // Bytes counts probes
+}
+
+// probe examines positions until the sample is complete. Calls may be concurrent.
+func (s *ownerSample) probe(ctx context.Context, finder ownerFinder) error {
+	for n, isDue := s.next(); isDue; n, isDue = s.next() {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		owners, err := finder.find(s.chunks.address(spread(n, s.total)))
+		if err != nil {
+			return err
+		}
+		if len(owners) > 0 {
+			s.add(owners)
+		}
+	}
+	return nil
+}
+
+func (s *ownerSample) next() (n uint64, isDue bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.probes == maxProbes || (s.probes >= minProbes && !time.Now().Before(s.end)) {
+		return 0, false
+	}
+	s.probes++
+	return s.probes - 1, true
+}
+
+func (s *ownerSample) add(owners []uint64) {
+	name := groupKey(owners)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.hits[name] == nil {
+		s.hits[name] = &ExtentGroup{Subvolumes: slices.Clone(owners)}
+	}
+	s.hits[name].Bytes++
 }
 
 func groupKey(ids []uint64) string {
@@ -147,7 +189,7 @@ const (
 	// wholeExtent includes references to other parts of an extent, because any of them keeps all of it.
 	wholeExtent = 1
 
-	firstOwnerWords = 2 << 10
+	firstOwnerWords = 128     // the kernel clears and copies all of them for each probe
 	maxOwnerWords   = 2 << 20 // the kernel's limit of 16 MiB
 )
 

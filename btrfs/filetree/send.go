@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/snapshot/inodes"
 	"btrmesh/btrfs/snapshot/readahead"
 )
@@ -132,13 +133,6 @@ func (s *sender) plan(ctx context.Context, item Item) error {
 	if err != nil {
 		return err
 	}
-	if s.readsFlags && (e.IsRegular() || e.IsDir()) {
-		flags, err := item.node.flags()
-		if err != nil {
-			return err
-		}
-		e.Flags |= flags
-	}
 	e.HardLink = s.firstNames[e.Stamp.Inode]
 	if e.Linked && e.HardLink == "" && s.firstNames != nil {
 		s.firstNames[e.Stamp.Inode] = e.Path
@@ -154,6 +148,13 @@ func (s *sender) plan(ctx context.Context, item Item) error {
 	case order < 0, isResumed && !hasData:
 		return nil
 	case !hasData:
+		if s.readsFlags && (e.IsRegular() || e.IsDir()) {
+			flags, err := item.node.flags()
+			if err != nil {
+				return err
+			}
+			e.Flags |= flags
+		}
 		return s.queue.Then(ctx, func() error { return s.sink.Entry(e) })
 	}
 	return s.queue.Add(ctx, readahead.Job[*os.File]{
@@ -174,17 +175,19 @@ func (s *sender) plan(ctx context.Context, item Item) error {
 
 // openData opens a regular file for reading.
 func (t *Tree) openData(name string) (*os.File, error) {
-	n, err := t.find(name)
-	if err != nil {
-		return nil, err
-	}
-	defer release(n.dir)
 	// In a live share, the file may have become a FIFO, which must not block the open.
-	return openBeneath(n.dir, n.name, unix.O_RDONLY|unix.O_NONBLOCK)
+	return openBeneath(t.root, name, unix.O_RDONLY|unix.O_NONBLOCK)
 }
 
-// sendEntry sends an entry with the holes of its file.
+// sendEntry sends an entry with the flags and holes of its file.
 func (s *sender) sendEntry(e Entry, file *os.File) (err error) {
+	if s.readsFlags {
+		flags, err := fstree.FlagsOf(file)
+		if err != nil {
+			return err
+		}
+		e.Flags |= flags
+	}
 	e.Holes, err = findHoles(file, e.Size)
 	if err != nil {
 		return err
