@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
@@ -55,7 +56,7 @@ type Syncing struct {
 	Asleep       bool // with SyncAway: its appliance is off, and its copy is not due yet
 
 	request  RunRequest
-	onlineAt time.Time // when its place was last not known to be offline, or else the start of the sync
+	giveUpAt time.Time // if its place stays offline
 }
 
 // Sync requests a run of each task and returns when all have ended, cannot start or wait for a place that is
@@ -116,7 +117,7 @@ func (s Syncing) differsFrom(other Syncing) bool {
 // awaitPending returns when no task is pending.
 func (svc *Service) awaitPending(ctx context.Context, all []Syncing, report func([]Syncing) error) error {
 	for _, one := range pending(all) {
-		one.onlineAt = time.Now()
+		one.giveUpAt = time.Now().Add(svc.firstGrace(one.Task))
 	}
 	isPlanCurrent := svc.Steps.Await()
 	svc.WakeUp()
@@ -370,16 +371,24 @@ func (svc *Service) giveUpOnOffline(all []Syncing) {
 	for i, one := range waiting {
 		outages[i] = svc.outageOf(one.Task)
 		if outages[i] == nil {
-			one.onlineAt = time.Now()
+			one.giveUpAt = time.Now().Add(outageGrace)
 		}
 	}
-	if slices.ContainsFunc(waiting, func(one *Syncing) bool { return time.Since(one.onlineAt) < outageGrace }) {
+	if slices.ContainsFunc(waiting, func(one *Syncing) bool { return time.Now().Before(one.giveUpAt) }) {
 		return
 	}
 	for i, one := range waiting {
 		one.State = SyncOffline
 		one.Err = outages[i]
 	}
+}
+
+// firstGrace is outageGrace at the start of a sync. A member that has long been silent gets only the time for one attempt.
+func (svc *Service) firstGrace(t state.Task) time.Duration {
+	if t.Target != svc.Me && svc.Peers.Get(t.Target).IsKnownOffline() && !svc.Peers.Connected(t.Target) {
+		return peers.AskTimeout
+	}
+	return outageGrace
 }
 
 // outageOf returns why the place of t is offline, or nil.
