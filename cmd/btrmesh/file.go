@@ -141,14 +141,15 @@ func (s *session) listFiles(h control.Head, raw []byte, t *table, none string, n
 	if err := s.list(h, raw, t, none, notes...); err != nil {
 		return err
 	}
-	return checkComplete(h)
+	return checkComplete(h, len(t.rows) == 0)
 }
 
-// checkComplete fails if a place that was not searched may change an answer.
-func checkComplete(h control.Head) error {
+// checkComplete fails if a place that was not searched may change an answer. One that is away on purpose only refutes an empty one.
+func checkComplete(h control.Head, isEmpty bool) error {
 	var places []string
 	for _, gap := range h.Silent {
-		if place := glossary.Address(h.Appliance, gap.Appliance+":"+gap.Pool); gap.Incomplete && !slices.Contains(places, place) {
+		place := glossary.Address(h.Appliance, gap.Appliance+":"+gap.Pool)
+		if (gap.Incomplete || (gap.Away && isEmpty)) && !slices.Contains(places, place) {
 			places = append(places, place)
 		}
 	}

@@ -233,7 +233,8 @@ func (f *foundInShares) finish(s *session, advice string) error {
 	if err := s.note(notes...); err != nil {
 		return err
 	}
-	if err := checkComplete(f.last.Head); err != nil || len(failed) == 0 {
+	isEmpty := !slices.ContainsFunc(f.answers, func(answer fileapi.FoundFiles) bool { return len(answer.Entries) > 0 })
+	if err := checkComplete(f.last.Head, isEmpty); err != nil || len(failed) == 0 {
 		return err
 	}
 	return fail.SearchIncomplete(enumerate(failed, "and"))

@@ -205,6 +205,7 @@ func (h *history) silences() []problem.Silence {
 	var list []problem.Silence
 	for _, at := range holders {
 		one := problem.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap(), Incomplete: h.library.hiding[at.String()]}
+		one.Away = h.library.excused[at.String()] == Away
 		if one.Reason != "" && !slices.ContainsFunc(list, one.Equal) {
 			list = append(list, one)
 		}

@@ -24,6 +24,8 @@ type Silence struct {
 
 	// Incomplete is set by the file routes if the place may have snapshots that would change the answer.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Away takes the place of Incomplete if the place is away on purpose. Only an empty list then counts as incomplete.
+	Away bool `json:"away,omitempty"`
 }
 
 // Equal reports whether s and other describe the same gap.
@@ -55,8 +57,9 @@ func NoteSilence(ctx context.Context, one Silence) {
 	defer s.mu.Unlock()
 	s.list = append(s.list, one)
 	for i, other := range s.list { // only the first entry of a place is reported
-		if one.Incomplete && other.Appliance == one.Appliance && other.Pool == one.Pool {
-			s.list[i].Incomplete = true
+		if other.Appliance == one.Appliance && other.Pool == one.Pool {
+			s.list[i].Incomplete = other.Incomplete || one.Incomplete
+			s.list[i].Away = other.Away || one.Away
 		}
 	}
 }

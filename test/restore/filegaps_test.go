@@ -134,5 +134,11 @@ func TestFile_RotatedDiskIsOnlyNamed(t *testing.T) {
 		time.Sleep(time.Minute)
 		wantExcusedGap(r.A, "photos/one", "usb1")
 		wantExcusedGap(r.Holder, "photos@nas-a/one", "usb1")
+		ctx, silent := problem.WithSilences(r.A.Ctx())
+		_, err := r.A.FindFiles(ctx, fileapi.FindFiles{Path: "photos", Pattern: "never"})
+		r.A.Check(err)
+		if gaps := silent(); len(gaps) != 1 || !gaps[0].Away {
+			t.Errorf("a search without a match has the gaps %+v", gaps)
+		}
 	})
 }
