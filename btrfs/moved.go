@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs/internal/fstree"
 	"btrmesh/btrfs/internal/sys"
+	"btrmesh/internal/ignore"
 )
 
 // MaxListedFiles limits each list of FileRef.
@@ -36,6 +37,8 @@ type NewFilesRequest struct {
 	In    UUID
 	Since UUID // an earlier snapshot of it, or the one that it was received on; zero selects all files
 	Looks map[FileLook]bool
+	// Ignored is as in LossRequest. Only watched files are listed.
+	Ignored []ignore.Filter
 }
 
 // NewFiles lists the new files that have one of some looks. It reads only the tree leaves written since.
@@ -61,12 +64,21 @@ func (p *Pool) NewFiles(ctx context.Context, r NewFilesRequest) (found []FileRef
 	if err != nil {
 		return nil, err
 	}
+	watcher := lossCounter{request: LossRequest{Ignored: r.Ignored}}
+	tree := newSampledTree(fstree.Tree{Root: root, ID: info.ID}, fstree.RootInode)
 	for it, err := range fstree.SearchSince(root, fstree.OwnTree, since, fstree.Key{}, fstree.LastKey()) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
 		file := fstree.FileInodeOf(it)
-		if file.IsRegular() && file.Created >= since && r.Looks[refOf(file).FileLook] && len(found) < MaxListedFiles {
+		if !file.IsRegular() || file.Created < since || !r.Looks[refOf(file).FileLook] {
+			continue
+		}
+		_, isWatched, err := watcher.watchedName(tree, file.Number)
+		if err != nil {
+			return nil, err
+		}
+		if isWatched && len(found) < MaxListedFiles {
 			found = append(found, refOf(file))
 		}
 	}

@@ -194,6 +194,9 @@ func (r *restoring) run(ctx context.Context) (err error) {
 		if err := r.saveBeforeOverwrite(ctx); err != nil {
 			return err
 		}
+		if w := r.browser.Receipt; w != nil {
+			w.AddOverwritten(r.dest.name)
+		}
 	}
 	return r.runResuming(ctx, r.write)
 }

@@ -12,6 +12,7 @@ import (
 	"btrmesh/files/fileapi"
 	"btrmesh/files/receipt"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
@@ -114,7 +115,7 @@ func (b *Browser) Undo(ctx context.Context, req fileapi.UndoRestore) (fileapi.Un
 		}
 	}
 	return fileapi.UndoneRestore{}, problem.Errorf(problem.CodeFileNotFound, "no restore has added anything to %s in the last %d days.",
-		tops[0], int(receipt.Lifetime.Hours())/24).Fact("a file that was overwritten is among its versions")
+		tops[0], int(receipt.Lifetime.Hours())/24)
 }
 
 // livePathsOf returns the absolute, escaped paths that a user's path may stand for, in each Unicode form.
@@ -155,11 +156,18 @@ type liveInode struct{ device, number uint64 }
 // run reports whether the receipt has any such entry.
 func (u *undoing) run(ctx context.Context, r receipt.Receipt) (isListed bool, _ error) {
 	var dirs []filetree.Created
+	hasOverwritten := false
 	for e, err := range r.Entries() {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return false, err
 		}
-		if _, isInside := filetree.Rel(u.result.Path, e.Path); !isInside {
+		_, isInside := filetree.Rel(u.result.Path, e.Path)
+		if e.IsOverwritten() {
+			_, isAround := filetree.Rel(e.Path, u.result.Path)
+			hasOverwritten = hasOverwritten || isInside || isAround
+			continue
+		}
+		if !isInside {
 			continue
 		}
 		isListed = true
@@ -168,6 +176,10 @@ func (u *undoing) run(ctx context.Context, r receipt.Receipt) (isListed bool, _ 
 		} else if err := u.removeFile(e); err != nil {
 			return false, err
 		}
+	}
+	if hasOverwritten && !isListed {
+		return false, problem.Errorf(problem.CodeFileNotFound, "the last restore in %s overwrote files, which an undo does not remove.", u.result.Path).
+			Hint(hint.FileVersions.For(u.result.Path).Remark("to restore the version from before"))
 	}
 	if u.isDry {
 		return isListed, nil

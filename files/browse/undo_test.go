@@ -125,3 +125,13 @@ func TestRestore_MissingTakesNoSnapshotAndKeepsTheTimeOfOtherFolders(t *testing.
 		t.Errorf("the file and the folders with their old time: %s", got)
 	}
 }
+
+func TestUndo_StopsAtAnOverwrite(t *testing.T) {
+	f := newFixture(t, "mkdir d; echo 1 | tee a d/b")
+	f.restoreAsJob(true, fileapi.RestoreFile{Path: "photos"})
+	f.restoreAsJob(true, fileapi.RestoreFile{Path: "photos/d", At: "latest", Overwrite: true, Force: true})
+	_, err := f.Undo(t.Context(), fileapi.UndoRestore{Path: "photos"})
+	if got := f.shell(f.share, listFiles); err == nil || got != "./a=1 ./d/b=1" {
+		t.Errorf("the undo has left %s; error: %v", got, err)
+	}
+}

@@ -30,7 +30,7 @@ const (
 	MaxEntries = 500_000
 
 	nameLayout = "20060102T150405.000000000Z"
-	// The name of a receipt ends in one of these until its restore has succeeded.
+	// The name of a receipt ends in one of these unless its restore has run to its end.
 	suffixRunning = ".running" // or killed
 	suffixFailed  = ".failed"
 	// commitTime bounds the time in which the last entries of a killed restore got their names.
@@ -48,6 +48,9 @@ type Entry struct {
 	// Until is the filetree.FileTime after which any change of the inode is not the restore's.
 	Until time.Time `json:"until,omitzero"`
 }
+
+// IsOverwritten reports whether e comes from Writer.AddOverwritten. It then has only a path.
+func (e Entry) IsOverwritten() bool { return e.Inode == 0 }
 
 // Receipt lists the entries of one restore, and of the interrupted ones that it has continued.
 type Receipt struct {

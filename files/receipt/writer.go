@@ -25,6 +25,8 @@ type Writer struct {
 	out   *bufio.Writer
 	count int
 	err   error
+
+	hasEntries bool
 }
 
 // NewWriter returns a Writer, which the caller must close.
@@ -60,6 +62,14 @@ func (s Store) interrupted(to string, exists func(filetree.Created) bool) (entri
 func (w *Writer) Add(created []filetree.Created) {
 	if w.err == nil && len(created) > 0 {
 		w.err = w.add(created)
+		w.hasEntries = true
+	}
+}
+
+// AddOverwritten notes that the job is replacing files at or below a path, so that an undo there does not reach an earlier job.
+func (w *Writer) AddOverwritten(path string) {
+	if w.err == nil {
+		w.err = w.add([]filetree.Created{{Path: path}})
 	}
 }
 
@@ -106,19 +116,19 @@ func (w *Writer) create() (err error) {
 	return nil
 }
 
-// HasEntries reports whether an undo would find the job.
-func (w *Writer) HasEntries() bool { return w.file != nil }
+// HasEntries reports whether an undo has anything to remove.
+func (w *Writer) HasEntries() bool { return w.hasEntries }
 
 // Err returns the reason why the receipt lacks entries.
 func (w *Writer) Err() error { return w.err }
 
-// Close ends the receipt. Unless the job has succeeded, the next one with its destination continues it.
-func (w *Writer) Close(hasSucceeded bool) error {
+// Close ends the receipt. Unless the job has run to its end, the next one with its destination continues it.
+func (w *Writer) Close(hasEnded bool) error {
 	if w.file == nil {
 		return nil
 	}
 	final := w.name
-	if !hasSucceeded {
+	if !hasEnded {
 		final += suffixFailed
 	}
 	end, err := filetree.FileTime()

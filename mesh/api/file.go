@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -99,7 +100,8 @@ func (a *API) restoreFile(ctx context.Context, req fileapi.RestoreFile, job rest
 }
 
 // RestoreFiles performs several restores in order, and passes over those that would overwrite a file without
-// permission. It stops at any other error, and then also returns what it has done. progress receives the total of
+// permission. It continues after one that is incomplete, and stops at any other error. With an error, it also
+// returns what it has done. progress receives the total of
 // restored bytes.
 func (a *API) RestoreFiles(ctx context.Context, reqs []fileapi.RestoreFile, progress func(doneBytes int64)) (fileapi.FileRestores, error) {
 	var result fileapi.FileRestores
@@ -118,6 +120,7 @@ type restoreFunc func(context.Context, fileapi.RestoreFile, func(fileapi.FileRes
 func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []fileapi.RestoreFile, progress func(int64)) (fileapi.FileRestores, error) {
 	var result fileapi.FileRestores
 	var doneBytes int64
+	var shortfall error
 	for _, req := range reqs {
 		var last *fileapi.FileRestore
 		err := restore(ctx, req, func(r fileapi.FileRestore) error {
@@ -129,6 +132,10 @@ func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []fileapi.Res
 		case err == nil:
 			doneBytes += last.DoneBytes
 			result.Restored = append(result.Restored, *last)
+		case problem.AsError(err).Code == problem.CodeRestoreIncomplete && last != nil:
+			doneBytes += last.DoneBytes
+			result.Restored = append(result.Restored, *last)
+			shortfall = cmp.Or(shortfall, err)
 		case problem.AsError(err).Code == problem.CodeFileExists:
 			result.Existing = append(result.Existing, req.Path)
 		default:
@@ -136,7 +143,7 @@ func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []fileapi.Res
 			return result, err
 		}
 	}
-	return result, nil
+	return result, shortfall
 }
 
 // DownloadFile streams a file or an archive. Pass it to control.ServeDownload.

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/web/form"
 )
@@ -142,7 +143,8 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 	name := s.locale().nameOf(chosen)
 	restore := func(ctx context.Context, j *job) (form.Outcome, error) {
 		defer s.searches.forget()
-		files, isCut, err := s.filesOf(ctx, chosen)
+		searching, silent := problem.WithSilences(ctx)
+		files, isCut, err := s.filesOf(searching, chosen)
 		if err != nil {
 			return form.Outcome{}, err
 		}
@@ -156,6 +158,11 @@ func (s *Server) restoreFiles(r *http.Request) (*form.Form, error) {
 			return out, err
 		}
 		out.Notice = phrase.Sprintf("Restored %s of %s", s.locale().Number(result.Count()), count)
+		for _, gap := range seq.Filter(silent(), func(gap problem.Silence) bool { return gap.Incomplete || gap.Away }) {
+			out.Details = append(out.Details, phrase.Sprintf("%s could not be searched, and may have further deleted files",
+				phrase.PlaceAt(gap.Appliance+":"+gap.Pool)))
+			out.IsWarning = true
+		}
 		if slices.ContainsFunc(result.Restored, func(r fileapi.FileRestore) bool { return r.CanUndo }) {
 			out.Hints = hint.List{say.RemoveRestored(chosen.share.address())}
 		}

@@ -30,6 +30,7 @@ func TestGuard_CountsNoFileThatMovedToAnotherCopiedShare(t *testing.T) {
 		"all":               {"homes", scans, false},
 		"only some":         {"homes", partly, true},
 		"other content":     {"homes", forged, true},
+		"a recycle bin":     {"homes", letters("#recycle", 0, 20, "first"), true},
 		"an uncopied share": {"scratch", scans, true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -80,4 +81,19 @@ func TestGuard_RestoredFilesRaiseNoAlarmAndUndoTheirOwn(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestGuard_RestoredFilesExcuseNoOtherRewrite(t *testing.T) {
+	withHomes(t, func(a, b *meshtest.Member) {
+		deleted := letters("laptop", 0, 400, "first")
+		removeAll(a, "homes", deleted)
+		a.WantSynced()
+		save(a, "homes", map[string]string{"later": "work"})
+		maps.Copy(deleted, letters("laptop", 400, 540, "second"))
+		save(a, "homes", deleted)
+		time.Sleep(time.Minute)
+		if alarms := massChangeOn(b).Alarms; len(alarms) != 2 {
+			t.Errorf("%s has the alarms %+v", b.Name, alarms)
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/files/browse"
 	"btrmesh/files/receipt"
+	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
@@ -119,7 +120,8 @@ func (svc *Service) receipts() receipt.Store { return receipt.Store{Dir: svc.Rec
 func (svc *Service) WithReceipt(job func(*receipt.Writer) error) error {
 	w := svc.receipts().NewWriter()
 	err := job(w)
-	if closeErr := w.Close(err == nil); closeErr != nil { // it then counts as interrupted
+	hasEnded := err == nil || problem.AsError(err).Code == problem.CodeRestoreIncomplete
+	if closeErr := w.Close(hasEnded); closeErr != nil { // it then counts as interrupted
 		svc.Log.Warn("receipt of a restore not closed", "err", closeErr)
 	}
 	return err

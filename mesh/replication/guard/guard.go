@@ -97,10 +97,9 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	if err != nil {
 		return receive.Replica{}, err
 	}
-	for other, found := svc.nextWithArrivals(id); found; other, found = svc.nextWithArrivals(id) {
+	for _, other := range svc.withArrivals(id) {
 		if _, err := svc.reviewOne(ctx, pool, other); err != nil { // the alarm stays
 			svc.Log.Warn("moved files not recognised", "share", other.Key, "err", err)
-			break
 		}
 	}
 	isTried := map[btrfs.UUID]bool{}

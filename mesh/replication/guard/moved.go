@@ -1,7 +1,7 @@
 package guard
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"math/rand/v2"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/ignore"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 )
@@ -18,7 +19,7 @@ import (
 // own replicas. The pin stays, in case the match is forged.
 
 const (
-	maxMoveProofs = 128 // files of which a block is compared
+	maxMoveProofs = 128 // files of which two blocks are compared
 	proofBytes    = 4096
 )
 
@@ -27,6 +28,7 @@ type neighbour struct {
 	pool    *pools.Pool
 	state   btrfs.UUID      // local UUID
 	history []catalog.Entry // its snapshots in pool, oldest first
+	ignored []ignore.Filter // see btrfs.LossRequest
 }
 
 // before returns the snapshot after which n may have gained the files that a share had at some time. It is zero for a new share.
@@ -90,7 +92,7 @@ func (c comparison) countUnmoved(ctx context.Context, earlier btrfs.UUID, neighb
 	}
 	arrived := map[btrfs.FileLook][]arrival{}
 	for _, n := range neighbours {
-		found, err := n.pool.NewFiles(ctx, btrfs.NewFilesRequest{In: n.state, Since: n.before(c.entry(earlier).Taken), Looks: looks})
+		found, err := n.pool.NewFiles(ctx, btrfs.NewFilesRequest{In: n.state, Since: n.before(c.entry(earlier).Taken), Looks: looks, Ignored: n.ignored})
 		if err != nil {
 			return 0, err
 		}
@@ -110,35 +112,56 @@ func (c comparison) countUnmoved(ctx context.Context, earlier btrfs.UUID, neighb
 	return losses.Lost - int64(len(moved)), nil
 }
 
-// proveMoves compares one block of some files with their arrivals. An attacker cannot predict either choice.
+// proveMoves compares some files with their arrivals. An attacker can predict neither the files nor the blocks.
 func (c comparison) proveMoves(
 	ctx context.Context, earlier btrfs.UUID, moved []btrfs.FileRef, arrived map[btrfs.FileLook][]arrival,
 ) (bool, error) {
 	rand.Shuffle(len(moved), func(i, j int) { moved[i], moved[j] = moved[j], moved[i] })
-	position := rand.Float64()
-	sums := map[btrfs.FileLook][][sha256.Size]byte{} // of the blocks of the first arrivals with each look
+	proofs := map[btrfs.FileLook]*moveProof{}
 	for _, file := range moved[:min(len(moved), maxMoveProofs)] {
-		offset := int64(position*float64(file.Size)) / proofBytes * proofBytes
-		want, err := c.pool.ReadBlock(earlier, file, offset, proofBytes)
+		if proofs[file.FileLook] == nil {
+			proofs[file.FileLook] = &moveProof{offset: rand.Int64N(file.Size/proofBytes+1) * proofBytes, unread: arrived[file.FileLook]}
+		}
+		proof := proofs[file.FileLook]
+		want, err := proof.sumOf(c.pool, earlier, file)
 		if err != nil {
 			return false, err
 		}
-		look := file.FileLook
-		isFound := slices.Contains(sums[look], sha256.Sum256(want))
-		for _, candidate := range arrived[look][len(sums[look]):] {
-			if isFound || ctx.Err() != nil {
-				break
-			}
-			block, err := candidate.in.pool.ReadBlock(candidate.in.state, candidate.FileRef, offset, proofBytes)
-			if err != nil {
-				return false, err
-			}
-			sums[look] = append(sums[look], sha256.Sum256(block))
-			isFound = bytes.Equal(block, want)
-		}
-		if !isFound {
-			return false, ctx.Err()
+		if isFound, err := proof.find(ctx, want); !isFound {
+			return false, err
 		}
 	}
 	return true, nil
+}
+
+// moveProof compares the files with one look by their first block and one other.
+type moveProof struct {
+	offset int64
+	unread []arrival
+	sums   []proofSum // of the other arrivals
+}
+
+type proofSum [sha256.Size]byte
+
+func (p *moveProof) sumOf(pool *pools.Pool, subvolume btrfs.UUID, file btrfs.FileRef) (proofSum, error) {
+	head, err := pool.ReadBlock(subvolume, file, 0, proofBytes)
+	if err != nil {
+		return proofSum{}, err
+	}
+	other, err := pool.ReadBlock(subvolume, file, p.offset, proofBytes)
+	return sha256.Sum256(append(head, other...)), err
+}
+
+func (p *moveProof) find(ctx context.Context, want proofSum) (bool, error) {
+	isFound := slices.Contains(p.sums, want)
+	for ; !isFound && len(p.unread) > 0; p.unread = p.unread[1:] {
+		next := p.unread[0]
+		sum, err := p.sumOf(next.in.pool, next.in.state, next.FileRef)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return false, err
+		}
+		p.sums = append(p.sums, sum)
+		isFound = sum == want
+	}
+	return isFound, nil
 }

@@ -44,7 +44,7 @@ func (c comparison) withoutMovedOnSource(ctx context.Context, v verdict) verdict
 			if err != nil {
 				return nil, err
 			}
-			found = append(found, neighbour{pool, t.ShareUUID, history})
+			found = append(found, neighbour{pool: pool, state: t.ShareUUID, history: history, ignored: c.filtersOf(t.ShareUUID)})
 		}
 		return found, nil
 	})
@@ -67,7 +67,7 @@ func (r review) neighbours(ctx context.Context) func() ([]neighbour, error) {
 				return nil, err
 			}
 			if history := seq.Filter(entries, catalog.Entry.IsIntact); len(history) > 0 {
-				found = append(found, neighbour{r.pool, history[len(history)-1].Local, history})
+				found = append(found, neighbour{pool: r.pool, state: history[len(history)-1].Local, history: history})
 			}
 		}
 		return found, nil
@@ -104,16 +104,16 @@ func (r review) reviewMoves(ctx context.Context, hasArrivals bool) (openLoss int
 	return openLoss, nil
 }
 
-// nextWithArrivals returns a replica beside id, or id itself, for which hasArrivals holds.
-func (svc *Service) nextWithArrivals(id inventory.ReplicaID) (_ inventory.ReplicaID, found bool) {
+// withArrivals lists the replicas beside id, including itself, for which hasArrivals holds.
+func (svc *Service) withArrivals(id inventory.ReplicaID) (found []inventory.ReplicaID) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for other := range svc.last {
 		if isBeside(other, id) && svc.hasArrivals(other) {
-			return other, true
+			found = append(found, other)
 		}
 	}
-	return inventory.ReplicaID{}, false
+	return found
 }
 
 // hasArrivals reports whether another replica has gained enough files to explain much of an alarm of id, since the last review of

@@ -43,7 +43,7 @@ func (c comparison) noticeRestore(ctx context.Context, v verdict) (verdict, erro
 		if err != nil {
 			return verdict{}, fmt.Errorf("compare with a pinned snapshot: %w", err)
 		}
-		overwritten = max(overwritten, min(before.Lost-now.Lost, c.step.Modified))
+		overwritten = max(overwritten, min(before.Lost-now.Lost-c.step.Added, c.step.Modified)) // additions excuse no rewrite
 	}
 	explainsLoss := overwritten > 0 && !c.rules.Threshold.IsReached(v.pins[alarm].Lost-overwritten, v.pins[alarm].Files)
 	if explainsLoss && len(seq.Filter(c.earlier, hasGuardPin)) < maxGuardPins {

@@ -48,7 +48,7 @@ func (f files) refOf(name string) btrfs.FileRef {
 // NewFiles mirrors [btrfs.Pool.NewFiles]. A file is new if its path is.
 func (f *Fake) NewFiles(_ context.Context, r btrfs.NewFilesRequest) (found []btrfs.FileRef, _ error) {
 	before, after, err := f.compared(btrfs.CountRequest{Before: r.Since, After: r.In})
-	for _, name := range slices.Sorted(maps.Keys(after)) {
+	for _, name := range slices.Sorted(maps.Keys(after.watchedBy(btrfs.LossRequest{Ignored: r.Ignored}))) {
 		if _, existed := before[name]; !existed && r.Looks[after.refOf(name).FileLook] {
 			found = append(found, after.refOf(name))
 		}
