@@ -101,8 +101,7 @@ func (a *API) restoreFile(ctx context.Context, req fileapi.RestoreFile, job rest
 
 // RestoreFiles performs several restores in order, and passes over those that would overwrite a file without
 // permission. It continues after one that is incomplete, and stops at any other error. With an error, it also
-// returns what it has done. progress receives the total of
-// restored bytes.
+// returns what it has done. progress receives the total of restored bytes.
 func (a *API) RestoreFiles(ctx context.Context, reqs []fileapi.RestoreFile, progress func(doneBytes int64)) (fileapi.FileRestores, error) {
 	var result fileapi.FileRestores
 	err := a.svc.Files.WithReceipt(func(w *receipt.Writer) (err error) {
