@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/memory"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/api/metrics"
@@ -108,10 +109,11 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	n.net = endpoint
 	n.peers.Connect(endpoint)
 	n.gateways.Net = endpoint
+	budget := memory.NewBudget()
 	n.services = services.New(services.Appliance{
 		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.host.StreamVersion,
-		Machine: n.machine(),
-		Store:   n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
+		Machine: n.machine(), Memory: budget,
+		Store: n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
 		Members: n.members, Peers: n.peers, Net: n.net, Gateways: n.gateways, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
 		Settings:   carried.Host{Config: cfg.File, Hooks: n.hooks, Alerts: func() *alert.Teller { return n.alerts }}, // it is built later
 		DialBucket: p.DialBucket,
@@ -164,7 +166,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}
 	n.web = web.New(web.Config{
 		API: n.api, Certificate: certificate, Zone: cfg.Zone, Log: cfg.Log, Settings: cfg.Web, TestAlerts: n.testAlerts,
-		Announce: n.peers.SetWebURL,
+		Announce: n.peers.SetWebURL, Memory: budget,
 	})
 	n.api.MoreOptions = n.web.Options()
 	control.Handle(n.control, control.RouteWebLink, n.web.Link)

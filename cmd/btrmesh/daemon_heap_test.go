@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -8,24 +9,31 @@ import (
 
 func TestLimitHeapGrowth_FollowsTheLiveHeap(t *testing.T) {
 	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "")
+	limitBefore := debug.SetMemoryLimit(-1)
+	t.Cleanup(func() { debug.SetMemoryLimit(limitBefore) })
 	before := debug.SetGCPercent(smallHeapPercent)
 	t.Cleanup(func() { debug.SetGCPercent(before) })
-	wantPercent := func(want uint64) {
+	want := func(percent, limit uint64) {
 		t.Helper()
 		for range 1000 { // the adjustment follows a collection asynchronously
 			runtime.GC()
-			if readGCMetric("/gc/gogc:percent") == want {
+			if readGCMetric("/gc/gogc:percent") == percent && readGCMetric("/gc/gomemlimit:bytes") == limit {
 				return
 			}
 		}
-		t.Fatalf("the heap may grow by %d%%, want %d%%", readGCMetric("/gc/gogc:percent"), want)
+		t.Fatalf("the heap may grow by %d%% up to %d bytes, want %d%% up to %d",
+			readGCMetric("/gc/gogc:percent"), readGCMetric("/gc/gomemlimit:bytes"), percent, limit)
 	}
 	limitHeapGrowth(t.Context())
 	buffer := make([]byte, largeHeapBytes)
-	wantPercent(largeHeapPercent)
+	want(largeHeapPercent, memoryLimit)
 	more := make([]byte, hugeHeapBytes)
-	wantPercent(hugeHeapPercent)
+	want(hugeHeapPercent, memoryLimit)
+	beyond := make([]byte, memoryLimit-hugeHeapBytes)
+	want(hugeHeapPercent, math.MaxInt64)
+	runtime.KeepAlive(beyond)
 	runtime.KeepAlive(more)
 	runtime.KeepAlive(buffer)
-	wantPercent(smallHeapPercent)
+	want(smallHeapPercent, memoryLimit)
 }

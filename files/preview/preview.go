@@ -13,22 +13,20 @@ import (
 	"image/jpeg"
 	"image/png"
 	"io"
-	"runtime"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/semaphore"
+
+	"btrmesh/internal/memory"
 )
 
 // Limits of a Renderer.
 const (
-	maxFileBytes   = 64 << 20  // of a picture that must be read in full
-	maxMemoryBytes = 192 << 20 // for all decoders together; fits a progressive JPEG of 24 megapixels
+	maxFileBytes   = 64 << 20     // of a picture that must be read in full
+	maxMemoryBytes = memory.Total // of one decoder
 	maxOpenFiles   = 4
 	maxDuration    = 2 * time.Minute // of one preview, from the opening of its file
-
-	// collectAfterBytes is the size from which a decoded picture is collected before the next one may take its memory.
-	collectAfterBytes = 16 << 20
 )
 
 // Limits of the thumbnails that a Renderer remembers, because a page is loaded again after each restore.
@@ -74,7 +72,7 @@ type Picture struct {
 // Renderer makes previews within common limits. It is safe for concurrent use.
 type Renderer struct {
 	files  *semaphore.Weighted
-	memory *semaphore.Weighted
+	memory *memory.Budget
 	recent *lru.Cache[thumbnailKey, Picture]
 }
 
@@ -83,13 +81,13 @@ type thumbnailKey struct {
 	size Size
 }
 
-// NewRenderer returns an idle Renderer.
-func NewRenderer() *Renderer {
+// NewRenderer returns an idle Renderer, whose decoders claim their memory from budget.
+func NewRenderer(budget *memory.Budget) *Renderer {
 	recent, _ := lru.New[thumbnailKey, Picture](maxRecent) // fails only for a size below 1
-	return &Renderer{files: semaphore.NewWeighted(maxOpenFiles), memory: semaphore.NewWeighted(maxMemoryBytes), recent: recent}
+	return &Renderer{files: semaphore.NewWeighted(maxOpenFiles), memory: budget, recent: recent}
 }
 
-// Picture returns a preview of a JPEG, PNG, GIF or WebP file. It waits while other previews use up the limits.
+// Picture returns a preview of a JPEG, PNG, GIF or WebP file. It waits while other work uses up the limits.
 func (r *Renderer) Picture(ctx context.Context, source Source, size Size) (Picture, error) {
 	if err := r.files.Acquire(ctx, 1); err != nil {
 		return Picture{}, err
@@ -132,17 +130,15 @@ func (r *Renderer) reduce(ctx context.Context, f *file, size Size) (*image.RGBA,
 			return shrink(ctx, embedded, area, size, h.orientation)
 		}
 	}
-	memory := h.memoryFor(f.SizeBytes)
-	if f.SizeBytes > maxFileBytes || memory > maxMemoryBytes {
+	need := h.memoryFor(f.SizeBytes)
+	if f.SizeBytes > maxFileBytes || need > maxMemoryBytes {
 		return nil, ErrTooLarge
 	}
-	if err := r.memory.Acquire(ctx, memory); err != nil {
+	release, err := r.memory.Claim(ctx, need)
+	if err != nil {
 		return nil, err
 	}
-	defer r.memory.Release(memory)
-	if memory >= collectAfterBytes {
-		defer runtime.GC()
-	}
+	defer release()
 	whole, err := h.decode(io.MultiReader(bytes.NewReader(h.start), f))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFormat, err)

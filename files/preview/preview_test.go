@@ -24,6 +24,7 @@ import (
 
 	"github.com/bep/imagemeta"
 
+	"btrmesh/internal/memory"
 	"btrmesh/test/support/previewtest"
 )
 
@@ -72,7 +73,7 @@ func quarters(width, height int, colours ...color.Color) *image.RGBA {
 // describe returns the size of a preview and the colours of its corners, in reading order.
 func describe(t *testing.T, source Source, size Size) string {
 	t.Helper()
-	result, err := NewRenderer().Picture(t.Context(), source, size)
+	result, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), source, size)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,15 +241,15 @@ func TestRenderer_RefusesFromTheHeader(t *testing.T) {
 		"folder":            {stored{data: small, info: Info{SizeBytes: -1}}, ErrFormat},
 	} {
 		c.file.data = append(slices.Clone(c.file.data), make([]byte, 1<<20)...)
-		if _, err := NewRenderer().Picture(t.Context(), c.file.source, Thumbnail); !errors.Is(err, c.want) || c.file.sent > 16<<10 {
+		if _, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), c.file.source, Thumbnail); !errors.Is(err, c.want) || c.file.sent > 16<<10 {
 			t.Errorf("%s: %v after %d bytes, want %v", name, err, c.file.sent, c.want)
 		}
 	}
-	if _, err := NewRenderer().Picture(t.Context(), sourceOf(small[:len(small)-20]), Thumbnail); !errors.Is(err, ErrFormat) {
+	if _, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), sourceOf(small[:len(small)-20]), Thumbnail); !errors.Is(err, ErrFormat) {
 		t.Errorf("a file without its end: %v", err)
 	}
 	endless := stored{data: append([]byte{0xff, 0xd8}, make([]byte, 2*maxHeaderBytes)...)}
-	if _, err := NewRenderer().Picture(t.Context(), endless.source, Thumbnail); !errors.Is(err, ErrFormat) || endless.sent > maxHeaderBytes+4096 {
+	if _, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), endless.source, Thumbnail); !errors.Is(err, ErrFormat) || endless.sent > maxHeaderBytes+4096 {
 		t.Errorf("a header without an end: %v after %d bytes", err, endless.sent)
 	}
 }
@@ -298,7 +299,7 @@ func TestRenderer_LimitsAndCancelsWork(t *testing.T) {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		r := NewRenderer()
+		r := NewRenderer(memory.NewBudget())
 		ctx, cancel := context.WithCancel(t.Context())
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -317,10 +318,11 @@ func TestRenderer_LimitsAndCancelsWork(t *testing.T) {
 		}
 		cancel()
 		all.Wait()
-		if open.Load() != 0 || !r.memory.TryAcquire(maxMemoryBytes) || !r.files.TryAcquire(maxOpenFiles) {
+		_, isFree := r.memory.Borrow(maxMemoryBytes)
+		if open.Load() != 0 || !isFree || !r.files.TryAcquire(maxOpenFiles) {
 			t.Error("cancelled previews keep their resources")
 		}
-		if _, err := NewRenderer().Picture(t.Context(), hanging, Thumbnail); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), hanging, Thumbnail); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a file that hangs ends with %v", err)
 		}
 	})
@@ -338,7 +340,7 @@ func TestRenderer_ReportsTheErrorOfItsSource(t *testing.T) {
 			}
 			return failure
 		}
-		if _, err := NewRenderer().Picture(t.Context(), source, Thumbnail); !errors.Is(err, failure) {
+		if _, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), source, Thumbnail); !errors.Is(err, failure) {
 			t.Errorf("after %d bytes: %v", sent, err)
 		}
 	}
@@ -346,7 +348,7 @@ func TestRenderer_ReportsTheErrorOfItsSource(t *testing.T) {
 
 func TestRenderer_RemembersThumbnailsByVersion(t *testing.T) {
 	data := previewtest.JPEG(previewtest.Landscape(1, 600, 400))
-	r := NewRenderer()
+	r := NewRenderer(memory.NewBudget())
 	for i, step := range []struct {
 		version string
 		size    Size
@@ -382,7 +384,7 @@ func FuzzPicture(f *testing.F) {
 		if h.width*h.height > 1<<16 {
 			return
 		}
-		result, err := NewRenderer().Picture(t.Context(), sourceOf(file), Thumbnail)
+		result, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), sourceOf(file), Thumbnail)
 		if err != nil {
 			return
 		}

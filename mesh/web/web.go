@@ -21,6 +21,7 @@ import (
 	"btrmesh/files/preview"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/memory"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/core/control"
@@ -55,6 +56,7 @@ type Config struct {
 	Zone        func() *time.Location
 	Log         *slog.Logger
 	Settings    Settings
+	Memory      *memory.Budget
 	// Announce receives the URL for other appliances after each change of the listen address. It may be nil.
 	Announce func(url string)
 	// TestAlerts sends a test alert and returns the channels that took it. It may be nil.
@@ -87,7 +89,7 @@ type Server struct {
 func New(c Config) *Server {
 	s := &Server{
 		Config: c, jobs: jobs{now: c.API.Now, store: c.API.Store, log: c.Log},
-		previews: preview.NewRenderer(), moves: make(chan chan error), started: make(chan struct{}),
+		previews: preview.NewRenderer(c.Memory), moves: make(chan chan error), started: make(chan struct{}),
 	}
 	s.templates = sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath, s.webRoot, s.plain) })
 	stored, err := state.Read(c.API.Store, (*state.Tx).Web)

@@ -37,8 +37,10 @@ func (g *workspace) startAppliance(
 	return g.startApplianceAt(ctx, name, program, at, pool.pool.Path())
 }
 
-// startApplianceAt is like startAppliance for the mount point of a pool.
-func (g *workspace) startApplianceAt(ctx context.Context, name, program string, at endpoint, pool string) (*appliance, error) {
+// startApplianceAt is like startAppliance for the mount point of a pool. Further pools are given as NAME=PATH.
+func (g *workspace) startApplianceAt(
+	ctx context.Context, name, program string, at endpoint, pool string, further ...string,
+) (*appliance, error) {
 	dir, err := os.MkdirTemp(g.dir, name+"-")
 	if err != nil {
 		return nil, err
@@ -48,7 +50,7 @@ func (g *workspace) startApplianceAt(ctx context.Context, name, program string, 
 		Name:    name,
 		Dir:     dir,
 		Listen:  at.address + ":7945",
-		Pools:   []string{poolName + "=" + pool},
+		Pools:   append([]string{poolName + "=" + pool}, further...),
 		Flags:   []string{"--discover", "off"},
 		Wrapper: at.netns.wrapper(),
 	}

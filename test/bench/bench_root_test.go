@@ -87,6 +87,11 @@ func TestPictures_CleansUp(t *testing.T) {
 }
 
 //test:long
+func TestMemory_StaysWithinTheLimit(t *testing.T) {
+	wantRows(t, "memory -runs 1 -scale 0.5", "PEAK MIB\n1 ")
+}
+
+//test:long
 func TestDisks_CleansUp(t *testing.T) {
 	wantRows(t, "disks -runs 1 -scale 0.01 -only household", " of restic", " of scrub", " of one after the other", "longest read", "--bwlimit")
 }
@@ -150,6 +155,7 @@ func interrupt(t *testing.T, program string, line ...string) {
 //test:full
 func TestGrowth_LeavesNothing(t *testing.T) {
 	wantRows(t, "growth -runs 1 -scale 0.001 -only files", "\nfinding a damaged file ")
+	wantRows(t, "growth -runs 1 -scale 0.001 -only shares", "\nfile find ")
 }
 
 //test:long
@@ -161,6 +167,7 @@ func TestVault_CleansUp(t *testing.T) {
 //test:long
 func TestRestore_ChecksBothToolsAndCleansUp(t *testing.T) {
 	wantRows(t, "restore -runs 1 -scale 0.1 -only links", " pool ", " NAS ", " vault ", " REST ", " rsync ", " restic ")
+	wantRows(t, "restore -runs 1 -scale 0.01 -only single -from vault -disks", " restic ", " read ", " write ")
 }
 
 //test:long

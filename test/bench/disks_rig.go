@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -134,7 +133,7 @@ func (r *diskRig) coolDown(ctx context.Context) error {
 	if err := r.flush(ctx); err != nil {
 		return err
 	}
-	if err := os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0); err != nil {
+	if err := dropCaches(); err != nil {
 		return err
 	}
 	return errors.Join(resetPeakMemory(r.owner.pid()), resetPeakMemory(r.holder.pid()))

@@ -33,13 +33,14 @@ func benchGrowth(ctx context.Context, o options, stdout, _ io.Writer) (err error
 		{"snapshots", 35, (*growth).snapshots},
 		{"tasks", 20, (*growth).tasks},
 		{"files", 30_000, (*growth).files},
+		{"shares", 20, (*growth).shares},
 	} {
 		if o.only == "" || o.only == c.name {
 			cases = append(cases, c)
 		}
 	}
 	if len(cases) == 0 {
-		return fmt.Errorf("unknown data set %q: use snapshots, tasks or files", o.only)
+		return fmt.Errorf("unknown data set %q: use snapshots, tasks, files or shares", o.only)
 	}
 	site, err := newWorkspace(o.dir, o.scale/4) // the images hold little but metadata
 	if err != nil {

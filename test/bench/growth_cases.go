@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"btrmesh/btrfs"
 )
 
 // Operations of a few milliseconds are sampled more often than -runs says, and
@@ -89,6 +91,41 @@ func (g *growth) scheduled(ctx context.Context, r *rig) error {
 	_, err = fmt.Fprintf(g.out, "%d unchanged shares every 60 s, for one minute\n"+side+side, r.size,
 		"source", 100*used.source.Minutes(), sourcePeak/1e6, "target", 100*used.target.Minutes(), targetPeak/1e6)
 	return err
+}
+
+// shares varies the number of tiny shares that a search covers.
+func (g *growth) shares(ctx context.Context) error {
+	const wanted = "needle"
+	err := g.each(func(r *rig) error {
+		for i := range r.size {
+			if err := btrfs.CreateSubvolume(r.source.root, numberedShare(i)); err != nil {
+				return err
+			}
+			name := "file"
+			if i == r.size-1 {
+				name = wanted
+			}
+			if err := os.WriteFile(filepath.Join(r.from.pool, numberedShare(i), name), nil, 0o600); err != nil {
+				return err
+			}
+		}
+		if err := r.from.run(ctx, "policy", "add", "all", "--all", "--to", r.to.name, "--every", "24h"); err != nil {
+			return err
+		}
+		return r.from.run(ctx, "sync")
+	})
+	if err != nil {
+		return err
+	}
+	return g.compare("file find", g.runs, func(r *rig) (cpuTimes, error) {
+		return r.cost(ctx, func() error {
+			found, err := r.from.output(ctx, "file", "find", wanted)
+			if err == nil && !bytes.Contains(found, []byte(numberedShare(r.size-1)+"/"+wanted)) {
+				return fmt.Errorf("the file was not found: %s", found)
+			}
+			return err
+		})
+	})
 }
 
 // files varies the number of files in a directory, of which one is damaged on the target.

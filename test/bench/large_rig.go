@@ -112,7 +112,7 @@ func (r *largeRig) coolDown(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0); err != nil {
+	if err := dropCaches(); err != nil {
 		return err
 	}
 	return errors.Join(resetPeakMemory(r.from.pid()), resetPeakMemory(r.to.pid()))

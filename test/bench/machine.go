@@ -53,3 +53,6 @@ func toolVersions(ctx context.Context) string {
 	}
 	return version
 }
+
+// dropCaches drops the clean caches of the whole machine.
+func dropCaches() error { return os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0) }

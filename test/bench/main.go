@@ -10,9 +10,10 @@
 //	sudo go run ./test/bench disks       copies and verification on modelled spinning disks, versus restic and scrub
 //	sudo go run ./test/bench delta       traffic for rewritten files, versus rsync
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
-//	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
+//	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks, files and shares
 //	sudo go run ./test/bench large       small jobs in shares of 100,000 and 1,000,000 files, with cold caches
 //	sudo go run ./test/bench pictures    peak memory for a grid of 60 photos of 24 megapixels
+//	sudo go run ./test/bench memory      peak memory for runs to four vaults and a grid of photos at once
 //	sudo go run ./test/bench deleted     the recent deletions of ten shares, versus the view Deleted of one
 //	sudo go run ./test/bench policy      CPU time of a policy over ten times the shares
 //	sudo go run ./test/bench idle        traffic and CPU time of idle meshes of several sizes
@@ -40,8 +41,8 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|vault|restore|disks|wan|delta|fanout|growth|large|pictures|deleted|policy|" +
-			"idle|starve [-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
+		const synopsis = "usage: bench receive|transfer|round|vault|restore|disks|wan|delta|fanout|growth|large|pictures|memory|" +
+			"deleted|policy|idle|starve [-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
 	}
@@ -97,6 +98,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchLarge
 	case "pictures":
 		return benchPictures
+	case "memory":
+		return benchMemory
 	case "deleted":
 		return benchDeleted
 	case "policy":
@@ -122,8 +125,9 @@ type options struct {
 
 	release string // commit whose btrmesh is measured too; empty means none
 
-	idle   idleOptions
-	starve starveOptions
+	restore restoreOptions
+	idle    idleOptions
+	starve  starveOptions
 }
 
 func parseOptions(args []string, stderr io.Writer) (options, error) {
@@ -131,7 +135,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f := flag.NewFlagSet("bench "+args[0], flag.ContinueOnError)
 	f.SetOutput(stderr)
 	runs := 5
-	if slices.Contains([]string{"large", "disks", "pictures", "restore"}, args[0]) {
+	if slices.Contains([]string{"large", "disks", "pictures", "memory", "restore"}, args[0]) {
 		runs = 3
 	}
 	f.IntVar(&o.runs, "runs", runs, "measure everything `N` times")
@@ -150,6 +154,9 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	}
 	if args[0] == "disks" || args[0] == "restore" {
 		f.StringVar(&o.release, "release", "", "measure the btrmesh of `COMMIT` instead")
+	}
+	if args[0] == "restore" {
+		o.restore.register(f)
 	}
 	if args[0] == "idle" {
 		o.idle.register(f)

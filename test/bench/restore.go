@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -26,6 +27,25 @@ const (
 	fromREST  origin = "REST" // a vault whose server takes requestDelay for each request
 )
 
+// restoreOptions are the flags of the restore benchmark.
+type restoreOptions struct {
+	origins    []origin
+	isSpinning bool
+}
+
+func (o *restoreOptions) register(f *flag.FlagSet) {
+	all := []origin{fromPool, fromNAS, fromVault, fromREST}
+	o.origins = all
+	f.Func("from", "restore only from `PLACE`: pool, NAS, vault or REST", func(name string) error {
+		if !slices.Contains(all, origin(name)) {
+			return errors.New("unknown place")
+		}
+		o.origins = []origin{origin(name)}
+		return nil
+	})
+	f.BoolVar(&o.isSpinning, "disks", false, "use modelled spinning disks, and drop the machine's caches before each restore")
+}
+
 // restoreRig is a rig with one share that loses a tenth of its files.
 type restoreRig struct {
 	rig
@@ -40,6 +60,12 @@ type restoreCost struct {
 	usage
 	flushes  int64 // of the share's disk and the vault's
 	requests int64
+}
+
+// toolCost is a sample with the name of its row.
+type toolCost struct {
+	tool string
+	restoreCost
 }
 
 const restoreRowFormat = "%-8s %6s %-6s %-8s %22s %22s %8s %9s %6s %6s"
@@ -69,37 +95,49 @@ func benchRestore(ctx context.Context, o options, stdout, _ io.Writer) (err erro
 	defer func() { err = errors.Join(err, site.close()) }()
 	t := &table{w: stdout}
 	t.line("%s; images in %s; a tenth of the files is missing; medians of %d (min to max)\n", machine, site.dir, o.runs)
-	t.line(restoreRowFormat, "SHAPE", "FILES", "FROM", "TOOL", "SECONDS", "CPU SECONDS", "FLUSHES", "REQUESTS", "TIME", "CPU")
+	t.line(restoreRowFormat, "SHAPE", "SIZE", "FROM", "TOOL", "SECONDS", "CPU SECONDS", "FLUSHES", "REQUESTS", "TIME", "CPU")
 	for _, s := range chosen {
 		large := max(int(float64(s.count)*o.scale), 10)
 		for _, count := range []int{large / 10, large} {
-			for _, from := range []origin{fromPool, fromNAS, fromVault, fromREST} {
-				if err := compareRestores(ctx, t, site, program, o.runs, restoreRig{size: count, shape: s, origin: from}); err != nil {
+			for _, from := range o.restore.origins {
+				template := restoreRig{size: count, isSpinning: o.restore.isSpinning, shape: s, origin: from}
+				if err := compareRestores(ctx, t, site, program, o.runs, template); err != nil {
 					return fmt.Errorf("%s, %d files from the %s: %w", s.name, count, from, err)
 				}
 			}
 		}
 	}
-	t.line("\nTIME and CPU are the medians of btrmesh divided by those of the other tool.")
+	t.line("\nTIME and CPU are the medians of btrmesh divided by those of the row's tool. The size of `single` is in MiB.")
 	return t.err
 }
 
-// compareRestores prints two rows. Each run gets a new rig, because a restore leaves its files in a local snapshot.
+// compareRestores prints a row for btrmesh and each other tool. Each run gets a new rig, because a restore leaves its files in a local snapshot.
 func compareRestores(ctx context.Context, t *table, site *workspace, program string, runs int, template restoreRig) error {
-	var ours, theirs []restoreCost
+	var ours []restoreCost
+	var tools []string
+	theirs := map[string][]restoreCost{}
 	for range runs {
 		r := template
-		our, their, err := r.run(ctx, site, program)
+		our, others, err := r.run(ctx, site, program)
 		if err != nil {
 			return err
 		}
 		ours = append(ours, our)
-		theirs = append(theirs, their)
+		for _, other := range others {
+			if theirs[other.tool] == nil {
+				tools = append(tools, other.tool)
+			}
+			theirs[other.tool] = append(theirs[other.tool], other.restoreCost)
+		}
 	}
-	our, their := summarizeRestores(ours), summarizeRestores(theirs)
+	our := summarizeRestores(ours)
 	t.line(restoreRowFormat, template.shape.name, strconv.Itoa(template.size), template.origin, "btrmesh", our.took, our.cpu,
-		our.flushes, our.requests, ratio(our.took, their.took), ratio(our.cpu, their.cpu))
-	t.line(restoreRowFormat, "", "", "", template.peer(), their.took, their.cpu, their.flushes, their.requests, "", "")
+		our.flushes, our.requests, "", "")
+	for _, tool := range tools {
+		their := summarizeRestores(theirs[tool])
+		t.line(restoreRowFormat, "", "", "", tool, their.took, their.cpu, their.flushes, their.requests,
+			ratio(our.took, their.took), ratio(our.cpu, their.cpu))
+	}
 	return nil
 }
 
@@ -138,9 +176,9 @@ func (r *restoreRig) location() string {
 	return filepath.Join(r.vault.pool.Path(), ownVault)
 }
 
-// run sets up the rig, measures both tools, and removes the rig again.
-func (r *restoreRig) run(ctx context.Context, site *workspace, program string) (ours, theirs restoreCost, err error) {
-	if r.vault, err = site.newVolume(""); err != nil {
+// run sets up the rig, measures all tools, and removes the rig again.
+func (r *restoreRig) run(ctx context.Context, site *workspace, program string) (ours restoreCost, theirs []toolCost, err error) {
+	if r.vault, err = r.newVolume(ctx, site); err != nil {
 		return ours, theirs, err
 	}
 	defer func() { err = errors.Join(err, r.close(ctx), r.vault.close()) }()
@@ -159,14 +197,17 @@ func (r *restoreRig) run(ctx context.Context, site *workspace, program string) (
 	if err := r.loseFiles(ctx); err != nil {
 		return ours, theirs, err
 	}
-	if theirs, err = r.measurePeer(ctx); err != nil {
+	if theirs, err = r.measureOthers(ctx); err != nil {
 		return ours, theirs, err
 	}
 	if err := r.forgetLocally(ctx); err != nil {
 		return ours, theirs, err
 	}
-	ours, err = r.measure(ctx, shareName, func(ctx context.Context) error { return r.from.run(ctx, "restore", shareName) })
-	return ours, theirs, err
+	ours, err = r.measure(ctx, func(ctx context.Context) error { return r.from.run(ctx, "restore", shareName) })
+	if err != nil {
+		return ours, theirs, err
+	}
+	return ours, theirs, r.check(ctx, shareName)
 }
 
 // copyShare creates the share and its history.
@@ -220,9 +261,35 @@ func (r *restoreRig) forgetLocally(ctx context.Context) error {
 	return r.runTask(ctx, shareName)
 }
 
+// measureOthers measures the peer. For a single file from a vault, it adds the two stages that any restore needs.
+func (r *restoreRig) measureOthers(ctx context.Context) ([]toolCost, error) {
+	peer, err := r.measurePeer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.check(ctx, "peer"); err != nil {
+		return nil, err
+	}
+	costs := []toolCost{{r.peer(), peer}}
+	if !r.shape.isSingle || r.peer() != "restic" {
+		return costs, nil
+	}
+	read, err := r.measure(ctx, func(ctx context.Context) error { return r.from.run(ctx, "vault", "check", ownVault, "--read-data") })
+	if err != nil {
+		return nil, err
+	}
+	write, err := r.measure(ctx, func(ctx context.Context) error {
+		return runTool(ctx, "dd", "if=/dev/zero", "of="+r.path("zeros"), "bs=1M", "count="+strconv.Itoa(r.size), "conv=fsync", "status=none")
+	})
+	if err != nil {
+		return nil, err
+	}
+	return append(costs, toolCost{"read", read}, toolCost{"write", write}), os.Remove(r.path("zeros"))
+}
+
 func (r *restoreRig) measurePeer(ctx context.Context) (restoreCost, error) {
 	if r.peer() == "rsync" {
-		return r.measure(ctx, "peer", func(ctx context.Context) error {
+		return r.measureFlushed(ctx, func(ctx context.Context) error {
 			return runTool(ctx, "rsync", "-aH", "--ignore-existing", r.path("whole")+"/", r.path("peer"))
 		})
 	}
@@ -237,18 +304,33 @@ func (r *restoreRig) measurePeer(ctx context.Context) (restoreCost, error) {
 	if err := restic(ctx, "ls", "--path", "/"+shareName, "latest"); err != nil { // fills its cache, as its own backups would
 		return restoreCost{}, err
 	}
-	return r.measure(ctx, "peer", func(ctx context.Context) error {
+	return r.measureFlushed(ctx, func(ctx context.Context) error {
 		return restic(ctx, "restore", "--path", "/"+shareName, "latest:/"+shareName, "--overwrite", "never", "--target", r.path("peer"))
 	})
 }
 
-// measure runs a restore into a subvolume, and checks the result.
-func (r *restoreRig) measure(ctx context.Context, into string, restore func(context.Context) error) (cost restoreCost, err error) {
+// measureFlushed includes a flush where it takes much of the time. btrmesh always flushes, and its peers never do.
+func (r *restoreRig) measureFlushed(ctx context.Context, restore func(context.Context) error) (restoreCost, error) {
+	return r.measure(ctx, func(ctx context.Context) error {
+		if err := restore(ctx); err != nil || !r.isSpinning && !r.shape.isSingle {
+			return err
+		}
+		return runTool(ctx, "sync", "--file-system", r.from.pool)
+	})
+}
+
+// measure runs a restore once the rig is idle.
+func (r *restoreRig) measure(ctx context.Context, restore func(context.Context) error) (cost restoreCost, err error) {
 	if _, err := r.awaitIdle(ctx); err != nil {
 		return cost, err
 	}
 	if err := r.source.settle(ctx); err != nil {
 		return cost, err
+	}
+	if r.isSpinning {
+		if err := errors.Join(r.target.settle(ctx), r.vault.settle(ctx), dropCaches()); err != nil {
+			return cost, err
+		}
 	}
 	before, err := r.flushes(ctx)
 	if err != nil {
@@ -274,7 +356,7 @@ func (r *restoreRig) measure(ctx context.Context, into string, restore func(cont
 		return cost, err
 	}
 	cost.flushes = after - before
-	return cost, r.check(ctx, into)
+	return cost, nil
 }
 
 func (r *restoreRig) flushes(ctx context.Context) (total int64, _ error) {

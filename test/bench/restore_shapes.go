@@ -13,6 +13,8 @@ type shape struct {
 	name  string
 	count int // of its files at the larger size; the smaller has a tenth
 	bytes int // of each
+	// isSingle joins the files into one.
+	isSingle bool
 	// names returns the names of file i, which are hard links to each other.
 	names func(i int) []string
 	// history returns the number of further snapshots before the deletion. It may be nil.
@@ -38,13 +40,23 @@ func shapes() []shape {
 			return names
 		}},
 		{name: "large", count: 100, bytes: 8 << 20, names: inFolders},
+		{name: "single", count: 1000, bytes: 1 << 20, isSingle: true, names: inFolders},
 		{name: "history", count: 2000, bytes: tinyFile, names: inFolders, history: func(count int) int { return count * 3 / 20 }},
 	}
 }
 
+// files returns the number of files for a count, and the bytes of each.
+func (s shape) files(count int) (files, bytes int) {
+	if s.isSingle {
+		return 1, count * s.bytes
+	}
+	return count, s.bytes
+}
+
 // create writes count files into a share.
 func (s shape) create(share string, count int) error {
-	content := make([]byte, s.bytes)
+	count, size := s.files(count)
+	content := make([]byte, size)
 	for i := range count {
 		rand.Read(content)
 		var first string
@@ -69,6 +81,7 @@ func (s shape) create(share string, count int) error {
 
 // lose deletes every tenth file, with all its names.
 func (s shape) lose(share string, count int) error {
+	count, _ = s.files(count)
 	for i := 0; i < count; i += 10 {
 		for _, name := range s.names(i) {
 			if err := os.Remove(filepath.Join(share, name)); err != nil {

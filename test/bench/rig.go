@@ -21,6 +21,7 @@ type rig struct {
 	netns          *netns
 	source, target *volume
 	from, to       *appliance
+	isSpinning     bool // its volumes are on modelled disks
 }
 
 // open starts and pairs the daemons. Call close even if it fails.
@@ -28,10 +29,10 @@ func (r *rig) open(ctx context.Context, site *workspace, program string) (err er
 	if r.netns, err = newNetns(ctx, "-"+strconv.Itoa(r.size)); err != nil {
 		return err
 	}
-	if r.source, err = site.newVolume(""); err != nil {
+	if r.source, err = r.newVolume(ctx, site); err != nil {
 		return err
 	}
-	if r.target, err = site.newVolume(""); err != nil {
+	if r.target, err = r.newVolume(ctx, site); err != nil {
 		return err
 	}
 	endpoints := r.netns.loopbacks(2)
@@ -42,6 +43,13 @@ func (r *rig) open(ctx context.Context, site *workspace, program string) (err er
 		return err
 	}
 	return r.to.join(ctx, r.from)
+}
+
+func (r *rig) newVolume(ctx context.Context, site *workspace) (*volume, error) {
+	if r.isSpinning {
+		return site.newSpinningVolume(ctx)
+	}
+	return site.newVolume("")
 }
 
 func (r *rig) close(ctx context.Context) (err error) {

@@ -55,8 +55,8 @@ func (g *workspace) close() error { return os.RemoveAll(g.dir) }
 
 // volume is a mounted btrfs image.
 type volume struct {
-	file string // path of the image
-	mnt  *image.Mounted
+	file string   // path of the image
+	undo teardown // unmounts it
 	pool *btrfs.Pool
 	root *os.File // root directory of the mount
 }
@@ -66,23 +66,47 @@ func (g *workspace) newVolume(options string) (*volume, error) {
 	g.serial++
 	mount := filepath.Join(g.dir, fmt.Sprintf("volume%d", g.serial))
 	f := &volume{file: mount + ".btrfs"}
-	if err := os.Mkdir(mount, 0o700); err != nil {
-		return nil, err
-	}
 	if err := image.Create(f.file, imageSize, "bench"); err != nil {
 		return nil, err
 	}
-	if err := f.open(mount, options); err != nil {
+	if err := f.mount(mount, options); err != nil {
 		return nil, errors.Join(err, f.close())
 	}
 	return f, nil
 }
 
-func (f *volume) open(mount, options string) error {
-	var err error
-	if f.mnt, err = image.Mount(f.file, mount, options); err != nil {
+// newSpinningVolume is like newVolume on a modelled disk.
+func (g *workspace) newSpinningVolume(ctx context.Context) (*volume, error) {
+	g.serial++
+	f := &volume{file: filepath.Join(g.dir, fmt.Sprintf("volume%d", g.serial))}
+	if err := formatImage(ctx, f.file, "mkfs.btrfs"); err != nil {
+		return nil, err
+	}
+	disk, err := mountSpinning(ctx, f.file, &f.undo)
+	if err == nil {
+		err = f.open(disk.dir)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.close())
+	}
+	return f, nil
+}
+
+func (f *volume) mount(dir, options string) error {
+	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
+	f.undo.add(func() error { return os.Remove(dir) })
+	mounted, err := image.Mount(f.file, dir, options)
+	if err != nil {
+		return err
+	}
+	f.undo.add(mounted.Close)
+	return f.open(dir)
+}
+
+func (f *volume) open(mount string) error {
+	var err error
 	if f.pool, err = btrfs.OpenPool(mount); err != nil {
 		return err
 	}
@@ -132,8 +156,5 @@ func (f *volume) close() error {
 	if f.pool != nil {
 		errs = append(errs, f.pool.Close())
 	}
-	if f.mnt != nil {
-		errs = append(errs, f.mnt.Close(), os.Remove(f.mnt.Path()))
-	}
-	return errors.Join(append(errs, os.Remove(f.file))...)
+	return errors.Join(append(errs, f.undo.close(), os.Remove(f.file))...)
 }

@@ -74,7 +74,7 @@ func Write(ctx context.Context, to *repo.Writer, r Request) (Result, error) {
 	}
 	w.polynomial = to.Polynomial()
 	var root tree.Node
-	err = w.walk(ctx, to, &root, old)
+	err = w.walk(ctx, to, to.Memory(), &root, old)
 	if err != nil {
 		return Result{}, err
 	}

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"slices"
 
 	"github.com/restic/chunker"
 
@@ -81,7 +80,7 @@ func (f *fileWriter) saveUpToSplit(ctx context.Context, splitter *chunker.BaseCh
 	for step := f.sizes.minimum; int64(len(data)) < gap.Len(); step = readSize {
 		have := len(data)
 		more := int(min(step, gap.Len()-int64(have)))
-		data = slices.Grow(data, more)[:have+more]
+		data = extend(data, more, gap.Len())
 		if err := f.reader.readAt(ctx, data[have:], gap.Start+int64(have)); err != nil {
 			return 0, err
 		}
@@ -91,6 +90,19 @@ func (f *fileWriter) saveUpToSplit(ctx context.Context, splitter *chunker.BaseCh
 		}
 	}
 	return int64(len(data)), f.submit(ctx, gap.Start, data)
+}
+
+// extend lengthens the buffer of a blob that will have at most limit bytes. It grows in few steps, because each leaves garbage.
+func extend(data []byte, more int, limit int64) []byte {
+	length := len(data) + more
+	if length <= cap(data) {
+		return data[:length]
+	}
+	room := int64(usualBlob)
+	if length > usualBlob {
+		room = largestBlob + readSize
+	}
+	return append(make([]byte, 0, min(room, limit)), data...)[:length]
 }
 
 // saveRange saves a range as one blob.

@@ -18,7 +18,7 @@ func Estimate(ctx context.Context, vault *repo.Reader, r Request) (int64, error)
 		return 0, err
 	}
 	w.tally = new(tally)
-	err = w.walk(ctx, w.tally, new(tree.Node), old)
+	err = w.walk(ctx, w.tally, nil, new(tree.Node), old)
 	return w.tally.bytes.Load(), err
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"btrmesh/internal/memory"
 	"btrmesh/vault/format"
 	"btrmesh/vault/tree"
 )
@@ -16,6 +17,8 @@ const (
 	queuedBlobs      = 64       // at most this many small blobs wait for a saver
 	queuedDirs       = 4        // directories that wait for their blobs
 	largestSmallBlob = 32 << 10 // larger blobs need one of a few reused buffers, which bounds their memory
+	ownBuffers       = 1        // of those, the ones that need no loan
+	usualBlob        = 4 << 20  // 97% of the blobs that are cut by content fit; a larger buffer is not reused
 )
 
 // content is the layout of a file. The IDs of its blobs are valid once pending is done.
@@ -57,20 +60,23 @@ type pipeline struct {
 	blobs   chan blobJob
 	dirs    chan *directory
 	buffers chan []byte
+
+	// For the goroutine that feeds it.
+	budget      *memory.Budget
+	loan        memory.Loan // for the buffers beyond ownBuffers
+	circulating int         // buffers
 }
 
 // runPipeline calls feed, and returns once everything that it submitted is saved or after the first error.
-func runPipeline(ctx context.Context, saver tree.Saver, feed func(context.Context, *pipeline) error) error {
+func runPipeline(ctx context.Context, saver tree.Saver, budget *memory.Budget, feed func(context.Context, *pipeline) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	savers := min(runtime.GOMAXPROCS(0), maxSavers)
 	p := &pipeline{
-		saver: saver, zeros: tree.NewZeros(saver),
+		saver: saver, zeros: tree.NewZeros(saver), budget: budget,
 		blobs: make(chan blobJob, queuedBlobs), dirs: make(chan *directory, queuedDirs), buffers: make(chan []byte, savers+2),
 	}
-	for range cap(p.buffers) {
-		p.buffers <- nil
-	}
+	defer p.loan.Return()
 	var running sync.WaitGroup
 	for range savers {
 		running.Go(func() { p.saveBlobs(ctx, fail) })
@@ -90,12 +96,31 @@ func (p *pipeline) buffer(ctx context.Context, size int64) ([]byte, error) {
 	if size <= largestSmallBlob {
 		return make([]byte, 0, size), nil
 	}
-	select {
-	case buffer := <-p.buffers:
-		return slices.Grow(buffer[:0], int(size)), nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+	for wanted := p.renewLoan(); ; p.circulating-- {
+		for ; p.circulating < wanted; p.circulating++ {
+			p.buffers <- nil
+		}
+		select {
+		case buffer := <-p.buffers:
+			if p.circulating == wanted {
+				return slices.Grow(buffer[:0], int(size)), nil
+			}
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
 	}
+}
+
+// renewLoan returns the number of buffers that the pipeline may use now.
+func (p *pipeline) renewLoan() int {
+	const bytesPerBuffer = 2 * usualBlob // a blob and its sealed form
+	p.loan.Return()
+	var isGranted bool
+	p.loan, isGranted = p.budget.Borrow(int64(cap(p.buffers)-ownBuffers) * bytesPerBuffer)
+	if !isGranted {
+		return ownBuffers
+	}
+	return cap(p.buffers)
 }
 
 // saveBlob appends a blob to a file. It takes ownership of data, which must come from buffer.
@@ -126,7 +151,10 @@ func (p *pipeline) saveBlobs(ctx context.Context, fail context.CancelCauseFunc) 
 			job.span.Blob = id
 		}
 		job.file.pending.Done()
-		if cap(job.data) > largestSmallBlob {
+		switch size := cap(job.data); {
+		case size > usualBlob:
+			p.buffers <- nil
+		case size > largestSmallBlob:
 			p.buffers <- job.data
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs/snapshot/inodes"
 	"btrmesh/btrfs/snapshot/readahead"
+	"btrmesh/internal/memory"
 	"btrmesh/vault/format"
 	"btrmesh/vault/tree"
 )
@@ -60,8 +61,8 @@ type linkedFile struct {
 }
 
 // walk visits the snapshot, and returns once everything in it is saved.
-func (w *walker) walk(ctx context.Context, saver tree.Saver, root *tree.Node, old version) error {
-	return runPipeline(ctx, saver, func(ctx context.Context, p *pipeline) error {
+func (w *walker) walk(ctx context.Context, saver tree.Saver, budget *memory.Budget, root *tree.Node, old version) error {
+	return runPipeline(ctx, saver, budget, func(ctx context.Context, p *pipeline) error {
 		w.pipeline = p
 		return readahead.Run(ctx, readahead.ByPath(), func(ctx context.Context, reads *readQueue) error {
 			w.reads = reads

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"btrmesh/internal/memory"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
 )
@@ -25,6 +26,7 @@ const (
 type packer struct {
 	kind    format.BlobType
 	isSlow  bool // see isSlowedDown
+	isLean  bool // no memory was free for a full-size pack
 	body    []byte
 	entries []format.Entry
 	size    int64 // of the blobs and their header entries
@@ -39,7 +41,7 @@ func (p *packer) limit() int64 {
 	if p.kind == format.TreeBlob {
 		return treePackSize - format.EmptyPackSize
 	}
-	if p.isSlow {
+	if p.isSlow || p.isLean {
 		return slowPackSize - format.EmptyPackSize
 	}
 	return packSize - format.EmptyPackSize
@@ -63,14 +65,25 @@ func (p *packer) add(e format.Entry, sealed []byte) format.Entry {
 	return e
 }
 
-// spareBodies holds buffers of packSize bytes. All Writers share it, because a spare for each would mostly lie idle.
-var spareBodies sync.Pool
+// These hold buffers of packSize and slowPackSize bytes. All Writers share them, because a spare for each would mostly lie idle.
+var spareBodies, spareSmallBodies sync.Pool
+
+// sparesOf returns the pool for buffers of a size, or nil.
+func sparesOf(room int64) *sync.Pool {
+	switch room {
+	case packSize:
+		return &spareBodies
+	case slowPackSize:
+		return &spareSmallBodies
+	}
+	return nil
+}
 
 // newBody returns an empty buffer with a capacity of room bytes.
 func newBody(room int64) []byte {
-	if room == packSize {
-		if spare, exists := spareBodies.Get().(*[packSize]byte); exists {
-			return spare[:0]
+	if spares := sparesOf(room); spares != nil {
+		if spare, exists := spares.Get().(*[]byte); exists {
+			return *spare
 		}
 	}
 	return make([]byte, 0, room)
@@ -78,8 +91,8 @@ func newBody(room int64) []byte {
 
 // releaseBody offers the buffer of a pack for reuse. The pack must be stored, because a failed Save may still read it.
 func releaseBody(body []byte) {
-	if cap(body) == packSize {
-		spareBodies.Put((*[packSize]byte)(body[:packSize]))
+	if spares := sparesOf(int64(cap(body))); spares != nil {
+		spares.Put(new(body[:0]))
 	}
 }
 
@@ -112,6 +125,19 @@ type outgoingPack struct {
 	packer
 	id       format.ID     // zero until the pack is stored; then the body is gone
 	uploaded chan struct{} // closed when the upload has ended, even if it failed
+
+	loan memory.Loan // for a full-size body; belongs to the Writer until the pack is sent, and then to its upload
+}
+
+// makeRoom is like fits. When a pack of data outgrows its small buffer, it borrows the memory for its full size or becomes lean.
+func (p *outgoingPack) makeRoom(budget *memory.Budget, blobs int, size int64) bool {
+	isUndecided := p.limit() > slowPackSize && p.loan.IsZero()
+	if isUndecided && p.size+size > smallBuffer {
+		var isGranted bool
+		p.loan, isGranted = budget.Borrow(packSize)
+		p.isLean = !isGranted
+	}
+	return p.fits(blobs, size)
 }
 
 func (u *unindexed) entry(blob format.Blob) (format.Entry, bool) {

@@ -11,17 +11,37 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/sys/unix"
 
+	"btrmesh/internal/memory"
 	"btrmesh/vault/format"
 )
 
 // The files of a share that has had many runs alternate between many packs. So the request for a blob also gets the blobs
 // of that pack which are needed soon afterwards. It starts when they fit into a ring buffer. Sizes are in stored bytes.
 const (
-	readAheadHorizon = 64 << 20 // the greatest distance between the blobs of a request
-	maxReadAheadBlob = 9 << 20  // no backup makes a larger data blob
-	ringSize         = 96 << 20 // more than the sum of both
+	maxReadAheadBlob = 9 << 20 // no backup makes a larger data blob
 	maxBytesInFlight = 32 << 20
 )
+
+// reach says how far to read ahead.
+type reach struct {
+	horizon  int64 // the greatest distance between the blobs of a request
+	ring     int64 // at least the sum of horizon and maxReadAheadBlob
+	inFlight int64 // at least the size of any request
+}
+
+var (
+	farReach  = reach{horizon: 64 << 20, ring: 96 << 20, inFlight: maxBytesInFlight}
+	nearReach = reach{horizon: 7 << 20, ring: 16 << 20, inFlight: maxReadAheadBlob} // needs no loan
+)
+
+// memoryFor returns the most memory that the downloads of slots take.
+func (r reach) memoryFor(slots []slot) int64 {
+	var bytes int64
+	for _, one := range slots {
+		bytes += int64(one.Length)
+	}
+	return min(bytes, r.ring+maxReadAheadBlob) + min(bytes, r.inFlight)
+}
 
 // slot is one use of a blob.
 type slot struct {
@@ -46,6 +66,8 @@ func (d *download) finish(err error) {
 
 // readAhead downloads a list of blobs by pack, and hands them out in the order of the list. It is for one goroutine.
 type readAhead struct {
+	reach      reach
+	loan       memory.Loan
 	slots      []slot
 	planned    []*download    // not started, in order
 	started    chan *download // has room for all
@@ -60,18 +82,26 @@ func (s *Reader) startReadAhead(ctx context.Context, ids []format.ID) (*readAhea
 	if err != nil {
 		return nil, err
 	}
+	ahead := farReach
+	loan, isGranted := s.repo.options.Memory.Borrow(ahead.memoryFor(slots))
+	if !isGranted {
+		ahead = nearReach
+	}
 	// A blob at the end of the ring does not wrap around.
-	ring, err := allocate(ringSize + maxReadAheadBlob)
+	ring, err := allocate(int(ahead.ring) + maxReadAheadBlob)
 	if err != nil {
+		loan.Return()
 		return nil, err
 	}
 	limits := fewRequests
 	if s.savesTraffic.Load() {
-		limits = littleTraffic(slots)
+		limits = ahead.littleTraffic(slots)
 	}
 	ctx, stop := context.WithCancel(ctx)
-	planned := planDownloads(slots, limits)
-	a := &readAhead{slots: slots, planned: planned, started: make(chan *download, len(planned)), ring: ring, stop: stop}
+	planned := ahead.planDownloads(slots, limits)
+	a := &readAhead{
+		reach: ahead, loan: loan, slots: slots, planned: planned, started: make(chan *download, len(planned)), ring: ring, stop: stop,
+	}
 	a.dispatcher.Go(func() { a.dispatch(ctx, s) })
 	return a, nil
 }
@@ -79,7 +109,7 @@ func (s *Reader) startReadAhead(ctx context.Context, ids []format.ID) (*readAhea
 // dispatch runs the started downloads, and admits them strictly in order. Otherwise the reader would wait for an early
 // blob while later ones use the link, and an interrupted restore would lose them all.
 func (a *readAhead) dispatch(ctx context.Context, s *Reader) {
-	inFlight := semaphore.NewWeighted(maxBytesInFlight)
+	inFlight := semaphore.NewWeighted(a.reach.inFlight)
 	var running sync.WaitGroup
 	defer running.Wait()
 	requests := make(chan struct{}, parallelLoads)
@@ -102,6 +132,7 @@ func (a *readAhead) close() {
 	close(a.started)
 	a.dispatcher.Wait()
 	deallocate(a.ring)
+	a.loan.Return()
 }
 
 // allocate returns a buffer outside the heap, which the garbage collector would let grow by as much again.
@@ -138,7 +169,7 @@ func (s *Reader) locateAll(ids []format.ID) ([]slot, error) {
 
 // littleTraffic returns limits with which the downloads exceed the slots by at most a fifth. They spend that on the smallest
 // gaps in all packs, because reading any gap saves one request.
-func littleTraffic(slots []slot) spanLimits {
+func (r reach) littleTraffic(slots []slot) spanLimits {
 	const step = 1 << 10
 	limitsOf := func(steps int) spanLimits {
 		return spanLimits{size: fewRequests.size, gap: int64(steps) * step, freeGap: int64(steps) * step}
@@ -146,7 +177,7 @@ func littleTraffic(slots []slot) spanLimits {
 	trial := make([]slot, len(slots))
 	trafficOf := func(steps int) (bytes int64) {
 		copy(trial, slots)
-		for _, d := range planDownloads(trial, limitsOf(steps)) {
+		for _, d := range r.planDownloads(trial, limitsOf(steps)) {
 			bytes += int64(d.size())
 		}
 		return bytes
@@ -156,7 +187,7 @@ func littleTraffic(slots []slot) spanLimits {
 }
 
 // planDownloads assigns the slots to requests, and returns those in the order in which they must start.
-func planDownloads(slots []slot, limits spanLimits) []*download {
+func (r reach) planDownloads(slots []slot, limits spanLimits) []*download {
 	unassigned := map[format.ID][]*slot{} // by pack, in order
 	for i := range slots {
 		unassigned[slots[i].pack] = append(unassigned[slots[i].pack], &slots[i])
@@ -169,7 +200,7 @@ func planDownloads(slots []slot, limits spanLimits) []*download {
 		}
 		ofPack := unassigned[first.pack]
 		count := 1
-		for count < len(ofPack) && ofPack[count].position < first.position+readAheadHorizon {
+		for count < len(ofPack) && ofPack[count].position < first.position+r.horizon {
 			count++
 		}
 		unassigned[first.pack] = ofPack[count:]
@@ -218,13 +249,15 @@ func (a *readAhead) fetch(ctx context.Context, s *Reader, d *download) error {
 	return nil
 }
 
-func (a *readAhead) bytesOf(one *slot) []byte { return a.ring[one.position%ringSize:][:one.Length] }
+func (a *readAhead) bytesOf(one *slot) []byte {
+	return a.ring[one.position%a.reach.ring:][:one.Length]
+}
 
 // take waits for the next slot and appends its stored bytes to dst. It appends nothing for one that is not read ahead.
 func (a *readAhead) take(dst []byte) ([]byte, error) {
 	next := &a.slots[0]
 	a.slots = a.slots[1:]
-	for ; len(a.planned) > 0 && a.planned[0].to <= next.position+ringSize; a.planned = a.planned[1:] {
+	for ; len(a.planned) > 0 && a.planned[0].to <= next.position+a.reach.ring; a.planned = a.planned[1:] {
 		a.started <- a.planned[0]
 	}
 	if next.download == nil {

@@ -117,7 +117,8 @@ func TestLoadEach_DownloadsTheFirstBlobsFirst(t *testing.T) {
 }
 
 func TestPlanDownloads_FitsTheRing(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(40) {
+		r := []reach{farReach, nearReach}[seed/20]
 		random := rand.New(rand.NewPCG(seed, 0))
 		slots := make([]slot, 2000)
 		var position int64
@@ -127,11 +128,11 @@ func TestPlanDownloads_FitsTheRing(t *testing.T) {
 			position += int64(e.Length)
 		}
 		planned := 0
-		for _, d := range planDownloads(slots, fewRequests) {
+		for _, d := range r.planDownloads(slots, fewRequests) {
 			for _, one := range d.slots {
 				planned++
 				isWithin := one.position >= d.from && one.position+int64(one.Length) <= d.to
-				if !isWithin || d.to-d.from > ringSize || d.size() > maxBytesInFlight {
+				if !isWithin || d.to-d.from > r.ring || int64(d.size()) > r.inFlight {
 					t.Fatalf("seed %d: a request of %d bytes that is due at %d has a slot at %d", seed, d.size(), d.from, one.position)
 				}
 			}
@@ -153,7 +154,7 @@ func TestLittleTraffic_ReadsTheSmallestGaps(t *testing.T) {
 		add(2, i*10_000, 1000)
 		add(3, i*100_000, 1000)
 	}
-	if got := len(planDownloads(slots, littleTraffic(slots))); got != 1+1+50 {
+	if got := len(farReach.planDownloads(slots, farReach.littleTraffic(slots))); got != 1+1+50 {
 		t.Errorf("planned %d requests, want one for each of the first two packs and 50 for the third", got)
 	}
 }

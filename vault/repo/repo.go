@@ -22,6 +22,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"btrmesh/internal/memory"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
 )
@@ -37,6 +38,8 @@ type Options struct {
 	Now func() time.Time
 	// Limit paces the uploads of all sessions together. It may be nil. A session also obeys the limits of its context.
 	Limit *rate.Limiter
+	// Memory lends the buffers for full-size packs and for reading far ahead. If it is nil, sessions always use those.
+	Memory *memory.Budget
 	// Visitor makes the Repository change nothing in the storage. It neither takes nor honours locks, and only Read works.
 	// Its first session must begin with Snapshots.
 	Visitor bool

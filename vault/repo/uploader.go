@@ -84,6 +84,7 @@ func (u *uploader) serve(ctx context.Context) {
 		case pack := <-u.queue:
 			stored, err := u.upload(ctx, pack)
 			u.session.repo.transit.leave(&pack.packer)
+			pack.loan.Return()
 			if err != nil {
 				u.finish(ctx, pack, err)
 				continue
@@ -107,6 +108,11 @@ func (u *uploader) newPack(ctx context.Context, kind format.BlobType) *outgoingP
 }
 
 func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
+	if pack.isLean {
+		if err := u.awaitLean(ctx); err != nil {
+			return err
+		}
+	}
 	transit := u.session.repo.transit
 	if pack.needsTransit() {
 		if err := offer(ctx, u, transit, struct{}{}); err != nil {
@@ -119,6 +125,21 @@ func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
 	}
 	u.hasBegun = true
 	u.sent = append(slices.DeleteFunc(u.sent, (*outgoingPack).hasEnded), pack)
+	return nil
+}
+
+// awaitLean waits for the upload of the previous lean pack. No loan covers those, so they go one at a time.
+func (u *uploader) awaitLean(ctx context.Context) error {
+	for _, pack := range u.sent {
+		if !pack.isLean {
+			continue
+		}
+		select {
+		case <-pack.uploaded:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 	return nil
 }
 

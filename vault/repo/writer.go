@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/restic/chunker"
 
+	"btrmesh/internal/memory"
 	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
 )
@@ -18,8 +20,11 @@ const (
 	openDataPacks = 2
 	treeSlot      = openDataPacks
 
-	spareScratch = 8
+	maxSpareScratch = 4 << 20 // bytes; few blobs are larger
 )
+
+// spareScratch holds buffers for sealed blobs.
+var spareScratch sync.Pool
 
 // Stats counts the blobs that a Writer has added.
 type Stats struct {
@@ -33,7 +38,6 @@ type Stats struct {
 type Writer struct {
 	*Reader
 	uploader *uploader
-	scratch  bufferPool
 	onShare  func() // may be nil
 
 	turn turn // for open
@@ -44,10 +48,11 @@ type Writer struct {
 
 func newWriter(s *Reader) *Writer {
 	s.unindexed = &unindexed{blobs: map[format.Blob]placement{}}
-	return &Writer{Reader: s, uploader: newUploader(s), scratch: make(bufferPool, spareScratch), turn: newTurn()}
+	return &Writer{Reader: s, uploader: newUploader(s), turn: newTurn()}
 }
 
 func (w *Writer) run(ctx context.Context, work func(context.Context, *Writer) error) error {
+	defer w.returnLoans()
 	return w.uploader.run(ctx, func() error {
 		if err := work(ctx, w); err != nil {
 			return err
@@ -55,6 +60,20 @@ func (w *Writer) run(ctx context.Context, work func(context.Context, *Writer) er
 		return w.flush(ctx)
 	})
 }
+
+// returnLoans frees the packs that a failed session has left open.
+func (w *Writer) returnLoans() {
+	w.turn.wait()
+	defer w.turn.end()
+	for _, pack := range w.open {
+		if pack != nil {
+			pack.loan.Return()
+		}
+	}
+}
+
+// Memory returns Options.Memory.
+func (w *Writer) Memory() *memory.Budget { return w.repo.options.Memory }
 
 // Polynomial returns the parameter with which all writers of this repository cut files into blobs.
 func (w *Writer) Polynomial() chunker.Pol { return w.repo.config.Polynomial }
@@ -81,11 +100,18 @@ func (w *Writer) Save(ctx context.Context, kind format.BlobType, data []byte) (f
 		w.uploader.deliveries.addKnown(kind, len(data))
 		return blob.ID, nil
 	}
-	sealed, uncompressedLength, err := w.codec.SealBlob(w.scratch.take(), data)
+	scratch, isReused := spareScratch.Get().(*[]byte)
+	if !isReused {
+		scratch = new([]byte)
+	}
+	defer spareScratch.Put(scratch)
+	sealed, uncompressedLength, err := w.codec.SealBlob((*scratch)[:0], data)
 	if err != nil {
 		return format.ID{}, err
 	}
-	defer w.scratch.put(sealed)
+	if cap(sealed) <= maxSpareScratch {
+		*scratch = sealed
+	}
 	entry := format.Entry{ID: blob.ID, Type: kind, Length: uint32(len(sealed)), UncompressedLength: uncompressedLength}
 	if err := w.place(ctx, entry, sealed); err != nil {
 		return format.ID{}, err
@@ -129,13 +155,16 @@ func (w *Writer) place(ctx context.Context, entry format.Entry, sealed []byte) e
 	if entry.Type == format.DataBlob {
 		slot = rand.N(openDataPacks)
 	}
-	if w.open[slot] != nil && !w.open[slot].fits(1, entry.PackedSize()) {
+	for { // an empty pack has room for any blob
+		if w.open[slot] == nil {
+			w.open[slot] = w.uploader.newPack(ctx, entry.Type)
+		}
+		if w.open[slot].makeRoom(w.Memory(), 1, entry.PackedSize()) {
+			break
+		}
 		if err := w.send(ctx, slot); err != nil {
 			return err
 		}
-	}
-	if w.open[slot] == nil {
-		w.open[slot] = w.uploader.newPack(ctx, entry.Type)
 	}
 	w.unindexed.add(w.open[slot], entry, sealed)
 	w.newBlobs.Add(1)
@@ -176,12 +205,13 @@ func (w *Writer) joinDataPacks() {
 	into := w.open[0]
 	for slot := 1; slot < openDataPacks; slot++ {
 		from := w.open[slot]
-		if into == nil || from == nil || !into.fits(len(from.entries), from.size) {
+		if into == nil || from == nil || !into.makeRoom(w.Memory(), len(from.entries), from.size) {
 			continue
 		}
 		for _, e := range from.entries {
 			w.unindexed.add(into, e, from.body[e.Offset:e.End()])
 		}
+		from.loan.Return()
 		w.open[slot] = nil
 	}
 }
@@ -242,27 +272,4 @@ func (w *Writer) saveSnapshot(ctx context.Context, content []byte) (format.ID, e
 	w.decodeSnapshot(id, slices.Clone(content))
 	w.repo.health.committed(id)
 	return id, nil
-}
-
-// bufferPool keeps a few buffers for reuse.
-type bufferPool chan []byte
-
-// take returns an empty buffer, which may be nil.
-func (p bufferPool) take() []byte {
-	select {
-	case buf := <-p:
-		return buf[:0]
-	default:
-		return nil
-	}
-}
-
-func (p bufferPool) put(buf []byte) {
-	if cap(buf) > packSize {
-		return
-	}
-	select {
-	case p <- buf:
-	default:
-	}
 }

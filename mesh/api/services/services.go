@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/memory"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
@@ -77,6 +78,7 @@ type Appliance struct {
 	Steps    *runs.Steps
 	Fresh    *runs.Fresh
 	Limits   *runs.Limits
+	Memory   *memory.Budget
 	Members  *membership.Registry
 	Peers    *peers.Set
 	Net      *stream.Endpoint
@@ -164,7 +166,7 @@ func New(a Appliance) *Set {
 	s.Vaults = vaultpool.New(vaultpool.Deps{
 		Zone: a.Zone,
 		Me:   a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
-		Dial: a.DialBucket, DialHost: a.Net.DialHost, MountAt: mountAt,
+		Dial: a.DialBucket, DialHost: a.Net.DialHost, MountAt: mountAt, Memory: a.Memory,
 		IsReserved: func(name string, vault btrfs.UUID) (bool, error) { return s.VaultJobs.IsReserved(name, vault) }, // it is built later
 	})
 	s.VaultJobs = vaultjobs.New(vaultjobs.Deps{

@@ -177,7 +177,10 @@ func await(ctx context.Context, turn chan struct{}) (done func(), err error) {
 }
 
 func (v *Vault) options() repo.Options {
-	return repo.Options{CacheDir: filepath.Join(v.dir, cacheDir), Host: v.set.Name(), Now: v.set.Now, ExpectsSession: v.isHeld, Limit: v.limit}
+	return repo.Options{
+		CacheDir: filepath.Join(v.dir, cacheDir), Host: v.set.Name(), Now: v.set.Now, ExpectsSession: v.isHeld, Limit: v.limit,
+		Memory: v.set.Memory,
+	}
 }
 
 // open returns the repository, which stays open from its first use.

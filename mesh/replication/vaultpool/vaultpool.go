@@ -43,6 +43,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/memory"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/vault/s3"
@@ -62,6 +63,7 @@ type Deps struct {
 	// IsReserved reports whether the appliance uses a name for anything but the vault whose pool has a UUID.
 	IsReserved func(name string, vault btrfs.UUID) (bool, error)
 
+	Memory  *memory.Budget // see repo.Options
 	MountAt func(path string) *stall.Mount
 	// Changed is called when a vault has become available or unavailable. It must not block.
 	Changed func()

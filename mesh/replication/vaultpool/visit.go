@@ -77,7 +77,9 @@ func (v *Visit) begin(ctx context.Context, req Request) error {
 	if !exists {
 		return v.set.errNoRepository(req)
 	}
-	options := repo.Options{CacheDir: v.cache, Now: v.set.Now, Visitor: true, ExpectsSession: func() bool { return true }}
+	options := repo.Options{
+		CacheDir: v.cache, Now: v.set.Now, Memory: v.set.Memory, Visitor: true, ExpectsSession: func() bool { return true },
+	}
 	if v.repository, v.key, err = openTyped(ctx, v.witnessed(files), req.Key, options); err != nil {
 		return err
 	}
