@@ -269,8 +269,14 @@ func (w *Writer) Data(c Chunk) error {
 	if _, err := last.file.WriteAt(c.Bytes, c.Offset); err != nil {
 		return fmt.Errorf("write %s: %w", last.Path, errors.Unwrap(err))
 	}
+	if end := c.Offset + length; end/writeBehindBytes > c.Offset/writeBehindBytes {
+		btrfs.WriteBehind(last.file, end)
+	}
 	return nil
 }
+
+// writeBehindBytes is the amount of a large file that goes to the disk at once, while the next is being read.
+const writeBehindBytes = 16 << 20
 
 // finishLast completes and closes the innermost open entry.
 func (w *Writer) finishLast() (err error) {

@@ -4,6 +4,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
 )
 
 // writeback starts flushing the applier's writes in the background and closes finished files.
@@ -69,7 +71,10 @@ func (w *writeback) worker() {
 	defer close(w.done)
 	for pieces := range w.work {
 		for _, p := range pieces {
-			if p.to > p.from {
+			switch length := p.to - p.from; {
+			case length >= maxPieceBytes:
+				btrfs.WriteBehind(p.file, p.to)
+			case length > 0:
 				_ = unix.SyncFileRange(int(p.file.Fd()), p.from, p.to-p.from, unix.SYNC_FILE_RANGE_WRITE) // best effort
 			}
 		}

@@ -84,7 +84,8 @@ func (d *Dir) Load(ctx context.Context, h Handle, offset int64, buf []byte) erro
 		}
 		defer file.Close() //nolint:errcheck // read-only descriptor
 		bypassCache(file)
-		_, err = file.ReadAt(buf, offset)
+		filled := readDirect(file, offset, buf)
+		_, err = file.ReadAt(buf[filled:], offset+int64(filled))
 		if errors.Is(err, io.EOF) {
 			return fmt.Errorf("read %s: %w", h.Path(), io.ErrUnexpectedEOF)
 		}

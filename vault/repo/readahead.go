@@ -72,6 +72,7 @@ type readAhead struct {
 	planned    []*download    // not started, in order
 	started    chan *download // has room for all
 	ring       []byte         // holds the slots from the next one on
+	spares     chan []byte    // for large downloads; clearing new memory costs as much as decrypting it
 	stop       context.CancelFunc
 	dispatcher sync.WaitGroup
 }
@@ -101,6 +102,7 @@ func (s *Reader) startReadAhead(ctx context.Context, ids []format.ID) (*readAhea
 	planned := ahead.planDownloads(slots, limits)
 	a := &readAhead{
 		reach: ahead, loan: loan, slots: slots, planned: planned, started: make(chan *download, len(planned)), ring: ring, stop: stop,
+		spares: make(chan []byte, ahead.inFlight/maxReadAheadBlob),
 	}
 	a.dispatcher.Go(func() { a.dispatch(ctx, s) })
 	return a, nil
@@ -132,6 +134,9 @@ func (a *readAhead) close() {
 	close(a.started)
 	a.dispatcher.Wait()
 	deallocate(a.ring)
+	for len(a.spares) > 0 {
+		deallocate(<-a.spares)
+	}
 	a.loan.Return()
 }
 
@@ -234,13 +239,37 @@ func downloadsOf(slots []*slot, limits spanLimits) []*download {
 	return downloads
 }
 
+// buffer returns memory for a download, to be passed to recycle.
+func (a *readAhead) buffer(size int) ([]byte, error) {
+	if size < maxReadAheadBlob/2 {
+		return allocate(size)
+	}
+	select {
+	case buf := <-a.spares:
+		return buf, nil
+	default:
+		return allocate(maxReadAheadBlob)
+	}
+}
+
+func (a *readAhead) recycle(buf []byte) {
+	if len(buf) == maxReadAheadBlob {
+		select {
+		case a.spares <- buf:
+			return
+		default:
+		}
+	}
+	deallocate(buf)
+}
+
 func (a *readAhead) fetch(ctx context.Context, s *Reader, d *download) error {
-	buf, err := allocate(d.size())
+	buf, err := a.buffer(d.size())
 	if err != nil {
 		return err
 	}
-	defer deallocate(buf)
-	if err := s.readPack(ctx, d.pack, d.start(), buf); err != nil {
+	defer a.recycle(buf)
+	if err := s.readPack(ctx, d.pack, d.start(), buf[:d.size()]); err != nil {
 		return err
 	}
 	for _, one := range d.slots {
