@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -12,7 +11,6 @@ import (
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
-	"btrmesh/state"
 )
 
 // open returns a pool that stays open until the request ends, and an empty store for it.
@@ -31,15 +29,11 @@ func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store
 	if err != nil {
 		return nil, err
 	}
-	all, err := c.Catalog.In(pool).SourceSnapshots(ctx)
+	all, err := c.Catalog.In(pool).SourceSnapshotsOf(ctx, s.UUID, s.tasks)
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range all {
-		isHeld := func(t state.Task) bool { return e.Source.HeldBy(t.Name) || catalog.InBacklog(e.Source, t.Name) }
-		if e.Share != s.UUID && !slices.ContainsFunc(s.tasks, isHeld) {
-			continue
-		}
 		if c.holds {
 			c.onClose(c.Catalog.InUse.Acquire(e.Local))
 			if _, err := pool.Subvolume(e.Local); errors.Is(err, fs.ErrNotExist) { // just pruned

@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -90,6 +91,34 @@ func (p *Pool) SourceSnapshots(ctx context.Context) ([]Entry, error) {
 		return nil, err
 	}
 	return r.sourceEntries(all), nil
+}
+
+// SourceSnapshotsOf is like SourceSnapshots for those that were taken of a subvolume, and those that some tasks hold or have
+// in their backlogs.
+func (p *Pool) SourceSnapshotsOf(ctx context.Context, share btrfs.UUID, tasks []state.Task) (entries []Entry, _ error) {
+	r, err := p.read()
+	if err != nil {
+		return nil, err
+	}
+	all, err := p.disk.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var holders []string
+	for _, t := range tasks {
+		holders = append(holders, t.Name, BacklogHolder(t.Name))
+	}
+	for i := range all {
+		isHeld := slices.ContainsFunc(holders, all[i].HeldBy)
+		isCopy := all[i].Origin != all[i].UUID // its record names the subvolume
+		if !isHeld && !isCopy && all[i].ShareUUID != share {
+			continue
+		}
+		if e := r.sourceEntry(all[i]); isHeld || e.Share == share {
+			entries = append(entries, e)
+		}
+	}
+	return entries, nil
 }
 
 // History lists the source snapshots that a task holds, oldest first.

@@ -9,7 +9,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // A source and its places each raise an alarm about the same mass change. The owner need not tell the source twice.
@@ -38,9 +37,10 @@ func (inv *Inventory) withSettled(t Task, all []Task) Task {
 }
 
 // inheritedBy returns the value of t.Inherited. The base of an archived task can be the last snapshot before an attack.
-func (inv *Inventory) inheritedBy(t Task, all []Task) (alarms []model.Alarm) {
-	for _, other := range all {
-		if len(other.Alarms) == 0 || other.Phase != task.Archived || other.Share != t.Share {
+// alarmed are those of all that are archived and have alarms.
+func (inv *Inventory) inheritedBy(t Task, alarmed, all []Task) (alarms []model.Alarm) {
+	for _, other := range alarmed {
+		if other.Share != t.Share {
 			continue
 		}
 		for _, a := range inv.withSettled(other, all).Alarms {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/seq"
 	"btrmesh/state/task"
 )
 
@@ -69,9 +70,10 @@ func Of(members ...Member) *Inventory {
 		}
 	}
 	for _, m := range members {
+		alarmed := seq.Filter(m.Tasks, func(t Task) bool { return len(t.Alarms) > 0 && t.Phase == task.Archived })
 		for _, t := range m.Tasks {
 			t = inv.withSettled(t, m.Tasks)
-			t.Inherited = inv.inheritedBy(t, m.Tasks)
+			t.Inherited = inv.inheritedBy(t, alarmed, m.Tasks)
 			inv.tasks = append(inv.tasks, t)
 			if _, replaced := inv.writers[t.Route()]; !replaced || t.Phase != task.Archived {
 				inv.writers[t.Route()] = &inv.tasks[len(inv.tasks)-1]
