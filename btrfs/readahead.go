@@ -31,6 +31,9 @@ type fileRange struct {
 // sendJobBytes is the amount of a large file that is evicted at once.
 const sendJobBytes = 1 << 20
 
+// minStreamedExtent is the length from which the kernel's own read-ahead keeps the disk busy.
+const minStreamedExtent = 16 << 20
+
 // dataFinder picks the ranges that SEND reads through the page cache from tree items, which must come in key order.
 type dataFinder struct {
 	since   uint64 // first transaction after the parent; 0 for a full send
@@ -106,7 +109,7 @@ type sendAhead struct {
 	queue    *readahead.Queue[descriptor]
 	position *sendPosition
 
-	file   fileRange // any extent of the file that ranges belong to
+	file   fileRange // the last extent of the file that ranges belong to
 	ranges []inodes.Range
 	bytes  int64
 }
@@ -136,7 +139,7 @@ func (a *sendAhead) submit(ctx context.Context, isContinued bool) error {
 	file := a.file
 	end := a.ranges[len(a.ranges)-1].End
 	job := readahead.Job[descriptor]{
-		Inode: file.inode, Ranges: a.ranges, IsContinued: isContinued,
+		Inode: file.inode, Ranges: a.ranges, IsContinued: isContinued, IsStreamed: file.length >= minStreamedExtent,
 		Open: func() (descriptor, error) {
 			fd, err := fstree.OpenInode(a.plan.snapshot, a.plan.sub.ID, file.inode, file.created, unix.O_RDONLY)
 			return descriptor(fd), err

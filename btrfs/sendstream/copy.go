@@ -33,7 +33,7 @@ func (s *Stats) add(c *Command) {
 // reached dst. An invalid stream yields an *[Error]; errors from src and dst are
 // wrapped. To cancel CopyFrom, make src return an error.
 func CopyFrom(dst io.Writer, src io.Reader, l Limits, from Position) (Stats, error) {
-	out := bufio.NewWriterSize(dst, maxCommandV2)
+	out := bufio.NewWriterSize(dst, maxCommandV1) // larger commands pass without a copy
 	r := NewReader(flushingReader{src, out}, l)
 	var s Stats
 	err := r.copy(out, from, &s)

@@ -43,7 +43,11 @@ func (c *Cursor) load(from Key) error {
 	} else if from.Kind == TypeInodeItem { // often the only item needed, and a single key takes one system call
 		c.last = from
 	}
-	for it, err := range Search(c.Subvolume, OwnTree, from, c.last) {
+	batch := uint32(cursorItems)
+	if from == c.last {
+		batch = 1
+	}
+	for it, err := range SearchInBatches(c.Subvolume, OwnTree, 0, from, c.last, batch) {
 		if err != nil {
 			c.last = Key{}
 			return err

@@ -23,6 +23,10 @@ type entry[F File] struct {
 
 // load requests the first ranges without waiting for them. After a failure, the job meets the same error or reads by itself.
 func (e *entry[F]) load(pace *pacer[F]) {
+	if e.IsStreamed {
+		e.isLoaded = true
+		return
+	}
 	file, err := e.openUncached()
 	if err != nil {
 		return

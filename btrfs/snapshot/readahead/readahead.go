@@ -34,6 +34,8 @@ type Job[F File] struct {
 	Ranges []inodes.Range // that Do is going to read, in ascending order
 	// IsContinued means that the next job has the following ranges of the same file. It requires Options.TrustsCache.
 	IsContinued bool
+	// IsStreamed leaves the ranges to the kernel's own read-ahead. That suits long extents, where its larger pages halve the CPU time.
+	IsStreamed bool
 
 	// Weight is the memory that the job holds, beyond that of a typical directory entry, in units of such entries.
 	Weight int
