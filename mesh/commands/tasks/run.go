@@ -113,7 +113,7 @@ func (svc *Service) requestEnclosingRuns(tx *state.Tx, all []state.Task, added s
 	if !added.Enabled || !added.Set.IsZero() {
 		return nil
 	}
-	for _, outer := range sharetree.OfTasks(all, added.Pool).At(added.Share).Around() {
+	for _, outer := range sharetree.TasksAt(all, added.Pool, added.Share).Around() {
 		if !outer.Enabled || !sendsAlong(outer, added) {
 			continue
 		}

@@ -108,6 +108,17 @@ func OfTasks(tasks []state.Task, pool btrfs.UUID) PoolOutline[state.Task] {
 	return InPool(inPool, func(t state.Task) string { return t.Share })
 }
 
+// TasksAt is like OfTasks and At, but arranges only the tasks that are at, around or inside the name.
+func TasksAt(tasks []state.Task, pool btrfs.UUID, name string) *Node[state.Task] {
+	var related []state.Task
+	for i := range tasks {
+		if other := tasks[i].Share; strings.HasPrefix(other, name) || strings.HasPrefix(name, other) {
+			related = append(related, tasks[i])
+		}
+	}
+	return OfTasks(related, pool).At(name)
+}
+
 // OfSubvolumes arranges subvolumes of one pool.
 func OfSubvolumes(listed []btrfs.Share) PoolOutline[btrfs.Share] {
 	return InPool(listed, func(s btrfs.Share) string { return s.Name })

@@ -45,23 +45,17 @@ func (svc *Service) record(ctx context.Context, pool *pools.Pool, tr tree, jobs 
 	}
 }
 
-// poolTasks are the tasks of one pool that are not archived.
-type poolTasks struct {
-	all     []state.Task
-	outline sharetree.PoolOutline[state.Task]
-}
-
-func (svc *Service) tasksIn(pool *pools.Pool) (poolTasks, error) {
+// tasksIn returns the tasks of one pool that are not archived.
+func (svc *Service) tasksIn(pool *pools.Pool) ([]state.Task, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
-		return poolTasks{}, fmt.Errorf("read tasks: %w", err)
+		return nil, fmt.Errorf("read tasks: %w", err)
 	}
-	all = slices.DeleteFunc(all, func(t state.Task) bool { return t.Pool != pool.UUID || t.Phase == task.Archived })
-	return poolTasks{all: all, outline: sharetree.OfTasks(all, pool.UUID)}, nil
+	return slices.DeleteFunc(all, func(t state.Task) bool { return t.Pool != pool.UUID || t.Phase == task.Archived }), nil
 }
 
 func (svc *Service) provenanceOf(
-	ctx context.Context, pool *pools.Pool, tasks poolTasks, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob,
+	ctx context.Context, pool *pools.Pool, tasks []state.Task, t state.Task, job *btrfs.SnapshotJob, together []*btrfs.SnapshotJob,
 ) (model.Provenance, error) {
 	share := job.Share
 	forks, err := svc.forksOf(ctx, pool, t)
@@ -144,10 +138,9 @@ type livePart struct {
 // partsOf returns the parts that a snapshot of share would have now, without their snapshots. A part in earlier
 // counts even if it has been deleted or renamed since.
 func (svc *Service) partsOf(
-	ctx context.Context, pool *pools.Pool, inPool poolTasks, share btrfs.Share, earlier map[string]btrfs.Share,
+	ctx context.Context, pool *pools.Pool, tasks []state.Task, share btrfs.Share, earlier map[string]btrfs.Share,
 ) (parts []livePart, err error) {
-	tasks := inPool.all
-	node := inPool.outline.At(share.Name)
+	node := sharetree.TasksAt(tasks, pool.UUID, share.Name)
 	share.Nested, err = withFrozenParts(ctx, pool, share, node)
 	if err != nil {
 		return nil, err
