@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/btrfs"
-	"btrmesh/test/support/btrfstest"
 	"btrmesh/test/support/daemon"
 	"btrmesh/test/support/previewtest"
 )
@@ -156,11 +156,16 @@ func (r *busyRig) addVaults(ctx context.Context, shareBytes int) error {
 	if err := r.run(ctx, "policy", "edit", "all", "--exclude", "data*"); err != nil {
 		return err
 	}
+	content := make([]byte, shareBytes)
+	rand.Read(content)
+	for i := range content { // compression takes further buffers
+		content[i] &= 0x3f
+	}
 	for i, pool := range r.pools {
 		if err := btrfs.CreateSubvolume(pool.root, filepath.Base(r.busyShare(i))); err != nil {
 			return err
 		}
-		if err := btrfstest.Fill(r.busyShare(i), 1, shareBytes, shareBytes, 1); err != nil {
+		if err := os.WriteFile(filepath.Join(r.busyShare(i), "file"), content, 0o600); err != nil {
 			return err
 		}
 	}

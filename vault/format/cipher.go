@@ -52,7 +52,8 @@ func keyFromSecret(secret []byte) (*Key, error) {
 // String keeps the secret out of formatted output.
 func (*Key) String() string { return "(secret key)" }
 
-// Seal appends the encrypted form of plaintext to dst. The two must not overlap.
+// Seal appends the encrypted form of plaintext to dst. The two must not overlap, unless plaintext lies exactly where
+// its ciphertext goes, behind the nonce.
 func (k *Key) Seal(dst, plaintext []byte) []byte {
 	start := len(dst)
 	dst = slices.Grow(dst, len(plaintext)+Overhead)[:start+len(plaintext)+Overhead]

@@ -21,12 +21,13 @@ const (
 // Codec compresses and encrypts blobs and files. It is safe for concurrent use, and starts no goroutine.
 // It needs a few megabytes for each concurrent caller.
 type Codec struct {
-	key *Key
-
-	// A sync.Pool keeps each value on one CPU. An encoder that moves between CPUs takes twice as long for a small blob.
-	encoders sync.Pool // of *encoder
+	key      *Key
 	decoders sync.Pool // of *zstd.Decoder
 }
+
+// encoders holds the *encoder values of all codecs. A sync.Pool keeps each on one CPU. An encoder that moves between CPUs takes
+// twice as long for a small blob.
+var encoders sync.Pool
 
 type encoder struct {
 	zstd    *zstd.Encoder
@@ -50,11 +51,15 @@ func (c *Codec) SealBlob(dst, plaintext []byte) (sealed []byte, uncompressedLeng
 		return nil, 0, err
 	}
 	defer c.release(e)
-	e.scratch = e.zstd.EncodeAll(plaintext, e.scratch[:0])
-	if len(e.scratch) >= len(plaintext) {
+	const frameSlack = 1 << 10 // the frame of incompressible data is a little longer than that
+	start := len(dst)
+	dst = slices.Grow(dst, min(len(plaintext), maxScratch)+Overhead+frameSlack) // a huge tree shrinks a lot
+	framed := e.zstd.EncodeAll(plaintext, dst[:start+nonceSize])
+	frame := framed[start+nonceSize:]
+	if len(frame) >= len(plaintext) {
 		return c.key.Seal(dst, plaintext), 0, nil
 	}
-	return c.key.Seal(dst, e.scratch), uint32(len(plaintext)), nil
+	return c.key.Seal(framed[:start], frame), uint32(len(plaintext)), nil
 }
 
 // OpenBlob decodes a blob and checks its hash. It overwrites sealed. The result is a part of sealed if the blob is
@@ -166,7 +171,7 @@ var (
 )
 
 func (c *Codec) encoder() (*encoder, error) {
-	if e, found := c.encoders.Get().(*encoder); found {
+	if e, found := encoders.Get().(*encoder); found {
 		return e, nil
 	}
 	select {
@@ -190,5 +195,5 @@ func (c *Codec) release(e *encoder) {
 		spareEncoder <- e
 		return
 	}
-	c.encoders.Put(e)
+	encoders.Put(e)
 }
