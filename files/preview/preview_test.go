@@ -249,7 +249,8 @@ func TestRenderer_RefusesFromTheHeader(t *testing.T) {
 		t.Errorf("a file without its end: %v", err)
 	}
 	endless := stored{data: append([]byte{0xff, 0xd8}, make([]byte, 2*maxHeaderBytes)...)}
-	if _, err := NewRenderer(memory.NewBudget()).Picture(t.Context(), endless.source, Thumbnail); !errors.Is(err, ErrFormat) || endless.sent > maxHeaderBytes+4096 {
+	r := NewRenderer(memory.NewBudget())
+	if _, err := r.Picture(t.Context(), endless.source, Thumbnail); !errors.Is(err, ErrFormat) || endless.sent > maxHeaderBytes+4096 {
 		t.Errorf("a header without an end: %v after %d bytes", err, endless.sent)
 	}
 }
