@@ -26,7 +26,7 @@ func (e *InUseError) Error() string {
 
 // Freeze makes a share read-only. A process that already has a file open or mapped for writing
 // could still modify it, so Freeze then leaves the share writable and returns an [*InUseError].
-// The top is only checked, and stays writable.
+// A share that [Share.StaysWritable] is only checked.
 // It also fails if it cannot rule that out. It needs CAP_SYS_ADMIN and CAP_LEASE, and CAP_SYS_PTRACE to name the process.
 func (p *Pool) Freeze(ctx context.Context, share Share) error {
 	return p.setFrozen(ctx, share, true)
@@ -41,7 +41,7 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 		return sys.Fail("open share", p.path+"/"+share.Name, err)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if share.Top && frozen {
+	if share.StaysWritable() && frozen {
 		return p.checkNoWriters(ctx, dir, share)
 	}
 	if err := SetReadOnly(dir, frozen); err != nil || !frozen {

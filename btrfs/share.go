@@ -37,10 +37,22 @@ type Share struct {
 
 	// RockstorReplica means that Rockstor's own replication receives into the share. Only [Pool.Shares] sets this.
 	RockstorReplica bool
+
+	forgottenIfReadOnly bool // Rockstor would drop it, with its exports
 }
 
-// IsFrozen reports whether [Pool.Freeze] has nothing left to change. The top stays writable, because it holds .btrmesh.
-func (s Share) IsFrozen() bool { return s.ReadOnly || s.Top }
+// StaysWritable reports whether [Pool.Freeze] leaves s writable. The top holds .btrmesh, and Rockstor forgets the exports of a
+// read-only share that was made from a snapshot.
+func (s Share) StaysWritable() bool { return s.Top || (s.forgottenIfReadOnly && !s.ReadOnly) }
+
+// AsArchive returns s for a Freeze that the owner wants whatever Rockstor does.
+func (s Share) AsArchive() Share {
+	s.forgottenIfReadOnly = false
+	return s
+}
+
+// IsFrozen reports whether [Pool.Freeze] has nothing left to change.
+func (s Share) IsFrozen() bool { return s.ReadOnly || s.StaysWritable() }
 
 // Shares lists, by name, the writable subvolumes under the pool's path and those
 // of its file system that are mounted elsewhere or are the default subvolume. It
@@ -102,6 +114,9 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 	shares = slices.DeleteFunc(append(shares, elsewhere...), func(s Share) bool { return isStoredSnapshot(s, mounted[s.ID]) })
 	top, topErr := p.listedTop(ctx)
 	shares = append(shares, top...)
+	for i, s := range shares {
+		shares[i].forgottenIfReadOnly = p.isForgottenIfReadOnly(s)
+	}
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
 	return shares, errors.Join(pathErr, usedErr, elseErr, topErr, p.markSystem(f, shares), p.markRockstorReplicas(f, shares))
 }
@@ -226,6 +241,7 @@ func (p *Pool) ShareAt(ctx context.Context, dir *os.File) (Share, error) {
 	}
 	s := shareOf(info, name, used)
 	s.Path, s.Elsewhere = path.Join(p.path, name), elsewhere
+	s.forgottenIfReadOnly = p.isForgottenIfReadOnly(s)
 	s.Nested, err = nested(ctx, p.dir, fstree.Location{Tree: info.ID})
 	return s, err
 }

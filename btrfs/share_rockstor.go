@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -61,4 +62,9 @@ func (p *Pool) isEmptyOrGone(s Share) bool {
 	defer dir.Close() //nolint:errcheck // opened for reading
 	_, err = dir.Readdirnames(1)
 	return errors.Is(err, io.EOF)
+}
+
+// isForgottenIfReadOnly reports whether Rockstor takes s for a share only while it is writable.
+func (p *Pool) isForgottenIfReadOnly(s Share) bool {
+	return p.rockstorNames && !s.MadeFrom.IsZero() && !strings.Contains(strings.TrimPrefix(s.Name, "@/"), "/")
 }

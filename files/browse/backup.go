@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/problem"
 )
@@ -29,9 +30,9 @@ type Backup struct {
 	Gaps     []problem.Silence // the parts that could not be listed
 
 	Store func(receive.Replica) Store
-	// BeforeMassChange returns the value for the field of Share.
-	BeforeMassChange func(receive.Replica) (string, error)
-	Close            func() error
+	// Alarms returns those of a replica, oldest first. An error means that there may be others.
+	Alarms func(receive.Replica) ([]model.Alarm, error)
+	Close  func() error
 }
 
 // Addresses returns the addresses of a replica with a name or ID of its source, the preferred one first. As for the
@@ -65,7 +66,13 @@ func (b *Backup) Browser(now time.Time) *Browser {
 		if b.Kind == OnDisk {
 			share.Addresses = append(share.Addresses, path.Join(r.Path, "latest"))
 		}
-		share.BeforeMassChange, share.alarmsErr = b.BeforeMassChange(r)
+		alarms, err := b.Alarms(r)
+		if i := slices.IndexFunc(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange }); i >= 0 {
+			share.BeforeMassChange = alarms[i].Snapshot
+		} else {
+			share.alarmsErr = err
+		}
+		share.BeforeAttack = model.BeforeAttack(alarms)
 		share.Locations = func(context.Context) []Location {
 			return []Location{{Appliance: string(b.Kind), Pool: b.Location, Store: b.Store(r)}}
 		}

@@ -64,36 +64,33 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	return &Disk{Pool: pool, Replicas: replicas, claims: claims, bins: bins, target: target}, nil
 }
 
-// precedesMassChange reports whether a snapshot is the last one before an unacknowledged mass change.
-func precedesMassChange(pool *btrfs.Pool, snapshot btrfs.UUID) (bool, error) {
+// pinsOf returns the pins in the record of a snapshot.
+func pinsOf(pool *btrfs.Pool, snapshot btrfs.UUID) ([]model.Pin, error) {
 	content, err := pool.ReadRecord(snapshot.String())
 	if err != nil || content == nil {
-		return false, err
+		return nil, err
 	}
 	var record struct {
 		Pins []model.Pin `json:"pins"`
 	}
 	if err := json.Unmarshal(content, &record); err != nil {
-		return false, fmt.Errorf("read the record of snapshot %s: %w", snapshot, err)
+		return nil, fmt.Errorf("read the record of snapshot %s: %w", snapshot, err)
 	}
-	return slices.ContainsFunc(record.Pins, isAlarm), nil
+	return record.Pins, nil
 }
 
-func isAlarm(pin model.Pin) bool { return pin.Alarm }
-
-// beforeMassChange returns the first snapshot of r that precedes an unacknowledged mass change, or "".
-func (d *Disk) beforeMassChange(r receive.Replica) (string, error) {
+// alarms implements Backup.Alarms.
+func (d *Disk) alarms(r receive.Replica) ([]model.Alarm, error) {
 	content, readErr := d.Pool.ReadMeta(receive.PinsFile)
 	unrecorded, parseErr := receive.ParsePinsFile(d.Pool.Path(), content)
 	errs := []error{readErr, parseErr}
-	for _, s := range r.Snapshots {
-		precedes, err := precedesMassChange(d.Pool, s.UUID)
-		if precedes || slices.ContainsFunc(unrecorded[s.UUID], isAlarm) {
-			return s.Dir, nil
-		}
+	history := d.Records(r)
+	for i, s := range history {
+		pins, err := pinsOf(d.Pool, s.Local)
+		history[i].Pins = slices.Concat(pins, unrecorded[s.Local])
 		errs = append(errs, err)
 	}
-	return "", errors.Join(errs...)
+	return model.Alarms(history), errors.Join(errs...)
 }
 
 // explainDisk says why dir yields no replicas. err is nil if it has none.
@@ -123,7 +120,7 @@ func (d *Disk) Backup() *Backup {
 		}
 		return WithBins(store, &LocalBins{Owner: r.Path, Bins: d.bins[r.Path], Open: d.Pool.OpenUUID})
 	}
-	b.BeforeMassChange = d.beforeMassChange
+	b.Alarms = d.alarms
 	return b
 }
 

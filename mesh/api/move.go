@@ -12,7 +12,6 @@ import (
 	"btrmesh/internal/machine/openfiles"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
-	"btrmesh/internal/seq"
 	"btrmesh/internal/spelling"
 	"btrmesh/internal/step"
 	"btrmesh/mesh/commands/failover"
@@ -188,32 +187,11 @@ func (a *API) doShareWork(
 		status.Err = err
 		return sendStatus(status, result)
 	}
-	if a.svc.Failover.Rockstor && slices.Contains(freezingKinds, kind) {
-		if err := announceFreeze(ctx, work, operation.Status{Kind: kind, StartedAt: a.Now()}, sendStatus); err != nil {
-			return err
-		}
-	}
 	o, err := work.Start(ctx)
 	if err != nil {
 		return err
 	}
 	return o.Follow(ctx, sendStatus)
-}
-
-// freezingKinds are the operations that make shares read-only.
-var freezingKinds = []string{control.KindHandover, control.KindLeave, control.KindUndo}
-
-// announceFreeze sends the settings that Rockstor will forget, before work has changed anything.
-func announceFreeze(ctx context.Context, work revert.Work, status operation.Status, send func(operation.Status, revert.Changes) error) error {
-	if err := send(status, revert.Changes{}); err != nil { // the client waits only briefly for a first answer
-		return err
-	}
-	plan, _ := work.Preview(WithQuickPreview(ctx)) // the work reports its own failures, and goes on with the other shares
-	var announced revert.Changes
-	for _, c := range plan.Shares {
-		announced.Notices = append(announced.Notices, seq.Filter(c.Notices, failover.IsFreezeNotice)...)
-	}
-	return send(status, announced)
 }
 
 // withSearchSteps returns a context whose searches for open files call show, at most once a second.
@@ -242,7 +220,7 @@ func describeShareOperation(status operation.Status, result revert.Changes) cont
 		change := control.ShareChange{
 			Share: c.Share, Replica: c.Replica, Folder: c.Folder, Pool: c.Pool, Path: c.Path, Nested: int64(c.Nested), Unchanged: c.Unchanged,
 			Snapshot: c.Snapshot, TakenAt: c.Taken, FetchedFrom: c.From,
-			InPlace: c.InPlace, Saved: c.Saved, SavedUntil: c.SavedUntil, Targets: c.Targets,
+			InPlace: c.InPlace, Saved: c.Saved, SavedUntil: c.SavedUntil, Targets: c.Targets, StaysWritable: c.StaysWritable,
 		}
 		for _, notice := range c.Notices {
 			notice.Share = c.Share

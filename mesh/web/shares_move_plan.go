@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/seq"
@@ -113,6 +112,16 @@ func (p movePlan) note(c control.ShareChange) string {
 }
 
 func (p movePlan) changes() []string {
+	changes := p.changesOfKind()
+	for _, c := range p.Shares {
+		if c.StaysWritable {
+			changes = append(changes, "As an exception, "+c.Subject()+" stays writable, so keep clients away from it.")
+		}
+	}
+	return changes
+}
+
+func (p movePlan) changesOfKind() []string {
 	switch p.Kind {
 	case control.KindHandover:
 		return []string{
@@ -256,10 +265,10 @@ func (p movePlan) result(c control.ShareChange) phrase.Text {
 		return phrase.Sprintf("%s: %s", c.Subject(), c.Error.Msg)
 	case c.Unchanged:
 		return phrase.Sprintf("%s needed no change.", c.Subject())
+	case c.StaysWritable:
+		return phrase.Sprintf("%s is handed over but stays writable, so keep clients away.", c.Subject())
 	case p.Kind == control.KindUndo:
 		return phrase.Sprintf("%s belongs to %s again.", c.Subject(), p.Peer)
-	case p.Kind == control.KindHandover && c.Share == btrfs.TopName:
-		return phrase.Sprintf("%s is handed over but stays writable, so keep clients away.", c.Subject())
 	case p.Kind == control.KindHandover, p.Kind == control.KindLeave:
 		return phrase.Sprintf("%s is read-only here.", c.Subject())
 	case p.Kind == control.KindRollback:

@@ -33,3 +33,14 @@ func (r Return) Check() error { return checkNames(r.Share, r.Snapshot, r.Pool, r
 
 // Check validates the decoded fields.
 func (r Returned) Check() error { return checkNames(r.Share, r.Task) }
+
+// MaxLastRuns limits the tasks in one LastRun.
+const MaxLastRuns = 200
+
+// LastRun is the body of QueryLastRun, with which a target asks its source for the latest changes before a failover.
+type LastRun struct {
+	Tasks []string `cbor:"1,keyasint"` // that send to the requester
+}
+
+// Check validates the decoded fields.
+func (r LastRun) Check() error { return checkList(r.Tasks, MaxLastRuns) }

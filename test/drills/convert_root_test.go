@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"os"
 	"path"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -91,18 +90,9 @@ func (d *drill) loseDiskWithPartsBehind() {
 	d.sync()
 
 	d.replaceDisk(d.source, d.source.tank)
-	earlier := len(d.outputs)
 	d.do(d.source, "recover") // it needs --allow-missing if the last snapshot precedes the disabling of the new part
-	var lines []string
-	for _, r := range d.outputs[earlier:] {
-		lines = append(lines, strings.Split(r.output(), "\n")...)
-	}
-	hints := parseHints(d.source.name, lines)
-	if i := slices.IndexFunc(hints, func(h hint) bool { return h.is("restore work") }); i >= 0 {
-		d.do(d.source, hints[i].args...)
-	}
 	if missing := without(wanted, d.readTree(d.live.path("work")).goodFiles()); len(missing) > 0 {
-		d.fail(nothingVanishes, "neither the recovery nor its hint brings back %v", missing)
+		d.fail(nothingVanishes, "the recovery does not bring back %v", missing)
 	}
 	d.do(d.source, "task", "enable", "work/done")
 }

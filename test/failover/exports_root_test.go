@@ -3,25 +3,25 @@
 package failover
 
 import (
-	"html"
+	"slices"
 	"strings"
 	"testing"
 
+	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/distro"
 	"btrmesh/test/support/lab"
 )
 
-func wantExports(t *testing.T, where, text string) {
-	t.Helper()
-	for _, want := range []string{"Rockstor forgets photos", "[photos] path = /mnt2/photos; admin users = ann", "/export/photos pc(rw,async)"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%s lacks %q:\n%s", where, want, text)
-		}
+// wantListed checks that Rockstor still has the share, and so its exports.
+func wantListed(a *lab.Appliance) {
+	a.T.Helper()
+	if listed := a.System.ListAsRockstor(a.Pool.Path()).Shares; !slices.Contains(listed, "photos") {
+		a.T.Errorf("Rockstor on %s lists only %v", a.Name, listed)
 	}
 }
 
 //test:full
-func TestRockstor_PrintsExportsBeforeItForgetsThem(t *testing.T) {
+func TestRockstor_KeepsASharesExportsWhenItMoves(t *testing.T) {
 	t.Parallel()
 	const failover = "failover --all --from nas-a --yes"
 	for name, c := range map[string]struct {
@@ -38,8 +38,6 @@ func TestRockstor_PrintsExportsBeforeItForgetsThem(t *testing.T) {
 			l := lab.New(t, "nas-a", "nas-b")
 			a, b, host := l.Nodes[0], l.Nodes[1], l.Nodes[c.host]
 			host.Install(distro.Rockstor)
-			lab.MustRun(t, "sh", "-ec", `cd "$0"; mkdir samba; echo '/export/photos pc(rw,async)' >exports
-				printf '[photos]\n  path = /mnt2/photos\n  admin users = ann\n' >samba/smb.conf`, host.System.Path("/etc"))
 			a.MakeShares("original")
 			a.InPool("btrfs subvolume snapshot original photos")
 			a.Start()
@@ -56,15 +54,50 @@ func TestRockstor_PrintsExportsBeforeItForgetsThem(t *testing.T) {
 				b.Must("sync")
 			}
 
-			wantExports(t, "the dry run", host.Must(strings.Fields(c.command+" --dry-run")...))
-			wantExports(t, "the form", html.UnescapeString(host.Page(c.form, host.LogIn())))
-			result, announcement, exit := host.Run(strings.Fields(c.command)...)
-			if exit != 0 {
-				t.Fatalf("exit code %d: %s", exit, announcement)
+			for where, text := range map[string]string{
+				"the dry run": host.Must(strings.Fields(c.command + " --dry-run")...), "the form": host.Page(c.form, host.LogIn()),
+				"the result": host.Must(strings.Fields(c.command)...),
+			} {
+				if !strings.Contains(text, "stays writable") {
+					t.Errorf("%s does not say that the share stays writable:\n%s", where, text)
+				}
 			}
-			wantExports(t, "the announcement", announcement)
-			wantExports(t, "the result", result)
-			host.InPool("! touch photos/new")
+			wantListed(host)
+			if status, _, _ := host.Run("status", "--json"); strings.Contains(status, "share.still_writable") {
+				t.Errorf("status wants the share read-only:\n%s", status)
+			}
 		})
 	}
+}
+
+//test:full
+func TestRockstor_PinsWritesAfterAHandover(t *testing.T) {
+	t.Parallel()
+	l := lab.New(t, "nas-a", "nas-b")
+	a, b := l.Nodes[0], l.Nodes[1]
+	a.Start()
+	startRockstor(b)
+	a.MakeShares("photos")
+	lab.Pair(a, b)
+	a.Must("protect")
+	a.Must("sync")
+	moveToB := func() string {
+		a.Must("handover", "--all", "--to", "nas-b")
+		return b.Must("failover", "--all", "--from", "nas-a", "--yes", "--json")
+	}
+	moveToB()
+	b.Must("handover", "--all", "--to", "nas-a")
+	a.Must("failback", "--all", "--from", "nas-b", "--yes")
+	wantListed(b)
+	b.InPool("echo late >photos/late")
+	b.Run("tidy", "--yes") // it keeps the share
+	b.WantInPool("photos/late", "late")
+
+	lines := strings.Split(strings.TrimSpace(moveToB()), "\n")
+	change := lab.JSONOf[control.ShareOperation](t, lines[len(lines)-1]).Shares[0]
+	if !change.SavedUntil.IsZero() {
+		t.Errorf("the pin of the late write ends on %s", change.SavedUntil)
+	}
+	b.Must("restore", "photos/late", "--at", change.Saved)
+	b.WantInPool("photos/late", "late")
 }

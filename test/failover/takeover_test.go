@@ -102,7 +102,7 @@ func TestFailover_WarnsOfAShareThatIsStillInUse(t *testing.T) {
 			a.T.Errorf("the warnings of the preview are %q", planned.Warnings)
 		}
 		done := b.Succeeds(b.TryFailover(a))
-		if len(done.Warnings) != 1 || !strings.Contains(done.Warnings[0].String(), "latest changes stay there. Keep clients away") {
+		if len(done.Warnings) != 1 || !strings.Contains(done.Warnings[0].String(), "its last run stay there. Keep clients away") {
 			a.T.Errorf("the warnings are %q", done.Warnings)
 		}
 	})

@@ -114,12 +114,8 @@ func TestRockstor_MoveAndReturn(t *testing.T) {
 	writeHome(b, distro.Tank+"/@home", "second")
 	r.Write(b, "second")
 
-	const forgets = "Rockstor forgets photos once it is read-only"
-	wantRockstorWarning(b, forgets, "failover", "--all", "--from", "nas-a", "--undo")
-	wantRockstorWarning(b, forgets, "handover", "photos", "--to", "nas-a")
-	wantListing(b, "@home photos", "photos/raw")
-	b.Proceeds(forgets, "handover", "--all", "--to", "nas-a")
-	wantListing(b, "", "")
+	b.Proceeds("stays writable", "handover", "--all", "--to", "nas-a")
+	wantListing(b, "@home photos", "")
 
 	wantRockstorWarning(a, "", "failback", "--all", "--from", "nas-b")
 	a.Must("failback", "--all", "--from", "nas-b", "--yes")

@@ -48,6 +48,9 @@ func TestRestores_ChooseTheLastReadableState(t *testing.T) {
 			a.ReplaceDisk()
 			return restored{a, "homes", a.TryRecover(control.RecoveryScope{}).Warning}
 		},
+		"failover from a live source": func(a, b *meshtest.Member) restored {
+			return restored{b, "homes", meshtest.WarningsOf(b.Succeeds(b.TryFailover(a)))}
+		},
 		"failover": func(a, b *meshtest.Member) restored {
 			a.Crash()
 			time.Sleep(time.Minute)
@@ -209,5 +212,15 @@ func TestVerdict_AsksAboutAChangeWithoutEvidence(t *testing.T) {
 		save(a, "homes", encrypted("pc", 0, 60))
 		time.Sleep(time.Minute)
 		wantWords(t, a.Overview().Verdict.Text, "at risk")
+	})
+}
+
+//test:full
+func TestFailover_PassesOverAnAttackThatItsLastRunBrings(t *testing.T) {
+	withHomes(t, func(a, b *meshtest.Member) {
+		a.Write("scans", encrypted("inbox", 0, 30))
+		said := meshtest.WarningsOf(b.Succeeds(b.TryFailover(a)))
+		wantFiles(b, "scans", letters("inbox", 0, 30, "first"))
+		wantWords(t, said, "last readable")
 	})
 }

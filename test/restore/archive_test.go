@@ -55,6 +55,7 @@ func TestHandover_ReturnsAnArchiveReadOnly(t *testing.T) {
 		},
 		"failback": func(a, b *meshtest.Member) {
 			b.Succeeds(b.TryFailover(a))
+			b.WantWritable(false, "photos/raw")
 			b.Succeeds(b.HandOverAll(a))
 			a.Succeeds(a.TryFailback(b))
 		},
@@ -86,5 +87,19 @@ func TestRecover_ReturnsAnArchiveReadOnlyFromAVault(t *testing.T) {
 		spare.Check(spare.RecoverAll())
 		spare.WantWritable(false, "photos/raw")
 		spare.WantWritable(true, "photos")
+	})
+}
+
+func TestFailover_KeepsAnArchiveReadOnly(t *testing.T) {
+	withArchive(t, func(a, b *meshtest.Member) {
+		a.Cluster.Advance(3 * time.Minute)
+		a.Crash()
+		time.Sleep(time.Minute)
+		for range 2 {
+			b.Succeeds(b.TryFailover(a))
+			b.WantFile("photos/raw", "negative", "1")
+			b.WantWritable(false, "photos/raw")
+			b.WantWritable(true, "photos")
+		}
 	})
 }

@@ -139,14 +139,13 @@ func TestIgnore_TwoVaultsCompleteEachOther(t *testing.T) {
 	last := a.newest()
 	a.ReplaceDisk()
 	a.Must("recover", "--yes")
+	for _, name := range []string{"kept", "big.iso", "raw/kept", "raw/thumbs/x"} {
+		a.WantInPool("photos/"+name, "old")
+	}
 	a.Must("sync")
 	for task, name := range map[string]string{"photos-box": "raw/kept", "photos-other": "raw/thumbs/x"} {
 		a.Must("restore", task, "--at", last, "--as", task)
 		a.WantInPool(task+"/"+name, "old")
-	}
-	a.Must("restore", "photos", "--yes")
-	for _, name := range []string{"kept", "big.iso", "raw/kept", "raw/thumbs/x"} {
-		a.WantInPool("photos/"+name, "old")
 	}
 }
 
@@ -168,28 +167,36 @@ func besidePool(t *testing.T, release func(*lab.Appliance)) (a ignoring, b *lab.
 }
 
 //test:full
-func TestIgnore_RecoveryPrefersTheWholeCopy(t *testing.T) {
+func TestIgnore_RecoveryAddsIgnoredFilesToTheNewestState(t *testing.T) {
 	t.Parallel()
-	a, b := besidePool(t, (*lab.Appliance).Start)
-	newer := a.newest()
-	a.ReplaceDisk()
-	rollback := "sudo btrmesh rollback tank:photos --to " + newer
-	if plan := a.output("recover", "--dry-run"); strings.Count(plan, "btrmesh rollback") != 1 || !strings.Contains(plan, rollback) {
-		t.Errorf("the plan must have %s as its only rollback:\n%s", rollback, plan)
-	}
-	a.wantSays(a.output("recover", "--yes"), "is newer, but leaves out *.iso", rollback)
-	a.WantInPool("photos/big.iso", "old")
-	a.WantInPool("photos/raw/thumbs/x", "old")
-	a.Must("sync")
-	a.wantSays(a.output("status", "--verbose"), "newer work")
-
-	a.Must("rollback", "tank:photos", "--to", newer, "--yes")
-	a.WantInPool("photos/raw/kept", "newer")
-	a.WantInPool("photos/big.iso", "old")
-	a.Must("sync")
-	a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
-	if status := a.output("status", "--verbose"); strings.Contains(status, "newer work") || strings.Contains(status, "ignored files") {
-		t.Errorf("the share has the newest state and its ignored files, but:\n%s", status)
+	for name, prepare := range map[string]string{"new share": "", "empty share": "btrfs subvolume create photos"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, b := besidePool(t, (*lab.Appliance).Start)
+			a.InPool("rm photos/raw/tmp/kept")
+			a.Must("sync", "--to", "box")
+			a.Must("sync", "--to", "box")
+			a.ReplaceDisk()
+			if prepare != "" {
+				a.InPool(prepare)
+			}
+			a.wantSays(a.output("recover", "--dry-run"), "leaves out *.iso", "on nas-b:tank has are added")
+			a.Must("recover", "--yes")
+			for name, want := range map[string]string{
+				"kept": "newer", "raw/kept": "newer", "big.iso": "old", "tmp/x": "old", "cache/x": "old", "raw/thumbs/x": "old",
+			} {
+				a.WantInPool("photos/"+name, want)
+			}
+			a.InPool("test ! -e photos/raw/tmp/kept")
+			if again := a.output("recover", "--yes"); strings.Contains(again, "ignored files") {
+				t.Errorf("a repeated recovery says:\n%s", again)
+			}
+			a.Must("sync")
+			a.InPool("diff -r -x raw photos " + b.Newest("nas-a", "photos"))
+			if status := a.output("status", "--verbose"); strings.Contains(status, "newer work") || strings.Contains(status, "ignored files") {
+				t.Errorf("the share has the newest state and its ignored files, but:\n%s", status)
+			}
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/ignore"
@@ -162,4 +163,8 @@ type Restoration struct {
 
 	// ClonedFrom is the local UUID of the snapshot, if the share got its files as reflinks and so has no parent in btrfs.
 	ClonedFrom btrfs.UUID `json:"cloned_from,omitzero"`
+
+	// A recovery sets these, for the shares that it restores later. AsOf is when the restored state was last known to be current.
+	RecoveredAt time.Time `json:"recovered_at,omitzero"`
+	AsOf        time.Time `json:"as_of,omitzero"`
 }

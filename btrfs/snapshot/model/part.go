@@ -20,11 +20,6 @@ func (p Part) IsKeptIn(s Snapshot) bool {
 	return p.Sequence != 0 && s.Point() == p.Point() && !s.Provenance.Unfinished
 }
 
-// IsReachedBy reports whether s has the state that p was in. If p was paused, that may be a later snapshot.
-func (p Part) IsReachedBy(s Snapshot) bool {
-	return (!p.Snapshot.IsZero() && s.Origin == p.Snapshot) || s.Point().Reaches(p.Point())
-}
-
 // Point returns the state that a paused part was in. Its sequence is zero if that is unknown.
 func (p Part) Point() Point { return Point{Share: p.Share, Sequence: p.Sequence} }
 

@@ -166,6 +166,22 @@ func Alarms(history []Snapshot) []Alarm {
 	return alarms
 }
 
+// BeforeAttack names the snapshot that precedes the latest open attack among the alarms of one place, or returns "".
+// alarms are ordered oldest first.
+func BeforeAttack(alarms []Alarm) (name string) {
+	var last time.Time
+	for _, a := range alarms {
+		if !a.HasEvidence() || a.IsUndone(alarms) {
+			continue
+		}
+		if name == "" || a.Raised().Sub(last) > IncidentGap {
+			name = a.Snapshot
+		}
+		last = a.Raised()
+	}
+	return name
+}
+
 // AcknowledgedChanges returns the positions of the mass changes in a history whose pins have outlasted their alarms.
 func AcknowledgedChanges(history []Snapshot) []Alarm {
 	var ended []Alarm

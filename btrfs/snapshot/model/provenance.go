@@ -52,6 +52,11 @@ type Provenance struct {
 	// Gaps describes the files that the snapshot lacks because the source could not read them.
 	Gaps btrfs.Gaps `json:"gaps,omitzero"`
 
+	// Others says how current the other shares in the same vault were. Only a copy in a vault has it.
+	Others Checks `json:"others,omitzero"`
+	// Folders describes the plain directories above the subvolume; see [btrfs.ReadFolders].
+	Folders []btrfs.Folder `json:"folders,omitempty"`
+
 	// Conversions lists all that were ever made in the subvolume, whatever has become of their results.
 	Conversions []Conversion `json:"conversions,omitempty"`
 	// Converted lists the directories that those have emptied, for the parts that are still in their places.
@@ -130,6 +135,8 @@ func (p Provenance) Encode() (string, error) {
 	withoutParts.ListsParts = false
 	withoutConverted := withoutParts
 	withoutConverted.Converted = nil
+	withoutConverted.Folders = nil
+	withoutConverted.Others = Checks{}
 	for _, candidate := range []Provenance{p, fewerLayers, withoutExcluded, withoutParts, withoutConverted} {
 		text, err := json.Marshal(candidate)
 		if err != nil {

@@ -93,7 +93,6 @@ func Resolve(root model.Snapshot, library Library, options Options) RestorePoint
 // Newest returns the newest intact snapshot of a history, or else the newest unmodified one. passed names
 // the newest damaged snapshot that follows it. With acceptDamage, none is passed over. It never falls back
 // to a snapshot that the owner rolled back past, which may hold the result of an attack, or to a half-restored one.
-// It prefers an unfiltered copy to newer ones that leave files out.
 func Newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot, passed string, found bool) {
 	return newest(slices.DeleteFunc(slices.Clone(history), isUnfinished), acceptDamage)
 }
@@ -101,33 +100,18 @@ func Newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot,
 func isUnfinished(s model.Snapshot) bool { return s.Provenance.Unfinished }
 
 func newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot, passed string, found bool) {
-	for i, s := range slices.Backward(history) {
+	for _, s := range slices.Backward(history) {
 		switch {
 		case !s.IsUnmodified():
 		case found && chosen.Declines(s):
 		case s.IsIntact() || acceptDamage:
-			return lastUnfiltered(s, history[:i]), chosen.Name, true
+			return s, chosen.Name, true
 		case !found:
 			chosen = s
 			found = true
 		}
 	}
 	return chosen, "", found
-}
-
-// lastUnfiltered returns s if it has no filter, and otherwise the newest intact and unfiltered snapshot of its subvolume
-// among the earlier ones, if there is one. Those from before a vault got its filter do not count: they may be years old.
-func lastUnfiltered(s model.Snapshot, earlier []model.Snapshot) model.Snapshot {
-	if !s.IsFiltered() {
-		return s
-	}
-	for _, other := range slices.Backward(earlier) {
-		isUsable := other.Share == s.Share && other.IsIntact() && !s.Declines(other)
-		if isUsable && !other.IsFiltered() && !other.PrecedesFilter {
-			return other
-		}
-	}
-	return s
 }
 
 // Contains reports whether the path name is dir or lies below it.

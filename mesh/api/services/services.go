@@ -278,7 +278,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members, Peers: a.Peers,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Holders: s.Holders, Source: s.Source, Tasks: s.Tasks,
 		Storage: s.Storage, Keys: a.Machine.Keys, Rockstor: a.Machine.Rockstor, Restores: s.Restores, Reverts: s.Reverts,
-		Recovery: s.Recovery,
+		Recovery: s.Recovery, Net: a.Net, Guard: s.Guard, Zone: a.Zone,
 	})
 	s.NewDisk = newdisk.New(newdisk.Deps{
 		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log,

@@ -36,7 +36,8 @@ func namesOf(list []*sharetree.Share) (names []string) {
 	return names
 }
 
-// awaitSource lets the source finish the handovers that it has begun. A dry run returns those shares instead.
+// awaitSource lets the source send its latest changes, and finish the handovers that it has begun. A dry run returns the shares of
+// those handovers instead.
 func (t *takingOver) awaitSource(ctx context.Context) (unsent []revert.Change, err error) {
 	source := t.req.Source
 	t.progress.Step("asking %s", source.Name)
@@ -51,6 +52,9 @@ func (t *takingOver) awaitSource(ctx context.Context) (unsent []revert.Change, e
 			t.result.Notices = append(t.result.Notices, finding.Of(finding.SourceOffline{Appliance: source.Name}))
 		}
 		return nil, nil
+	}
+	if err := t.fetchLastChanges(ctx); err != nil {
+		return nil, err
 	}
 	if err := t.checkHandedOver(); err != nil {
 		return nil, err

@@ -98,7 +98,7 @@ func (h *handingOver) run(ctx context.Context) error {
 	for i, t := range roots {
 		change := revert.Change{Share: t.Share, Pool: t.PoolName, Task: t.Name, Nested: len(begun[i].Nested), Err: failures[i]}
 		change.Unchanged = lifecycle.PhaseOf(t) == task.HandedOver && begun[i].Unchanged
-		change.Notices = h.freezeNotices(begun[i].Share)
+		change.StaysWritable = begun[i].Share.StaysWritable()
 		if len(begun[i].Omitted) > 0 && !h.dry {
 			change.Notices = append(change.Notices, finding.Of(finding.Omitted{Parts: begun[i].Omitted}))
 		}
@@ -169,7 +169,7 @@ func (h *handingOver) linksOf(ctx context.Context, wanted []*sharetree.Share) (l
 			return nil, nil, fmt.Errorf("%s has no task to %s", s.Name, h.req.Target.Name)
 		} else {
 			change := revert.Change{Share: s.Name, Pool: s.PoolName, Nested: len(s.WithParts()) - 1}
-			if change.Notices, err = h.freezeNoticesOf(ctx, s); err != nil {
+			if change.StaysWritable, err = h.staysWritable(ctx, s); err != nil {
 				return nil, nil, err
 			}
 			h.result.Shares = append(h.result.Shares, change)

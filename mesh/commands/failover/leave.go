@@ -83,6 +83,7 @@ func (svc *Service) leaveTree(ctx context.Context, tree []sharetree.Link, change
 		}
 	}
 	change.Path = members[0].Share.Path
+	change.StaysWritable = members[0].Share.StaysWritable()
 	change.Unchanged = tree[0].HasStoodDown() && members[0].Share.IsFrozen()
 	switch {
 	case change.Unchanged:
@@ -94,7 +95,7 @@ func (svc *Service) leaveTree(ctx context.Context, tree []sharetree.Link, change
 		change.Notices = []finding.Notice{{Finding: finding.UnsentWorkLeft{Appliance: svc.Peers.NameOf(tree[0].Target)}}}
 	}
 	left, err := svc.leftBehind(ctx, pool, members)
-	change.Notices = slices.Concat(change.Notices, left, svc.freezeNotices(members[0].Share))
+	change.Notices = append(change.Notices, left...)
 	return err
 }
 

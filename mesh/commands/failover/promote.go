@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path"
+	"slices"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/nesting"
@@ -14,6 +15,7 @@ import (
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/sharetree"
 )
 
 // promote makes the share of a replica the live one. Its tasks follow later.
@@ -90,6 +92,14 @@ func (svc *Service) checkParts(f *restore.Finder, r inventory.Replica, c restore
 		notices = append(notices, finding.Notice{Part: p.Path, Finding: finding.PartInHandover{Appliance: r.From}})
 	}
 	return notices, nil
+}
+
+// lacksShareAround reports whether the share of o lies in another that has a replica here and is not live. A folder would take the
+// name of that one.
+func lacksShareAround(ctx context.Context, o *restore.Order) bool {
+	return slices.ContainsFunc(sharetree.NamesAround(o.As), func(name string) bool {
+		return restore.HasShareCalled(o.Finder.Shelves, name) && restore.IsUnused(ctx, o.Pool, name)
+	})
 }
 
 // defaultEverySeconds is the interval of a stand-in whose original task is unknown.

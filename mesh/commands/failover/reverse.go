@@ -127,7 +127,7 @@ func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tas
 	if err != nil && !shares.IsGone(err) {
 		return tasks.Ends{}, fmt.Errorf("find the promoted share: %w", err)
 	}
-	isLiveArchive := record.ReadOnly && record.Role == shares.Live
+	isLiveArchive := record.Role == "" || record.Role == shares.Live // a new stand-in has no record yet
 	if err != nil || (share.ReadOnly && !isLiveArchive) {
 		return tasks.Ends{}, svc.explainNotLive(r)
 	}

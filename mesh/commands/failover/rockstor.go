@@ -2,15 +2,12 @@ package failover
 
 import (
 	"context"
-	"os"
 	"path"
 	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/machine/rockstor"
-	"btrmesh/internal/phrase"
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/core/finding"
@@ -20,42 +17,15 @@ import (
 	"btrmesh/state"
 )
 
-// freezeNotices warns if Rockstor will forget a share once it is read-only, and lists the exports that it has now.
-func (svc *Service) freezeNotices(s btrfs.Share) []finding.Notice {
-	if !svc.Rockstor || s.ReadOnly || s.MadeFrom.IsZero() || !restore.IsAtTop(s.Name) {
-		return nil
-	}
-	notices := []finding.Notice{{Finding: finding.RockstorForgets{Name: s.Name}}}
-	exports, err := rockstor.Exports(os.DirFS("/"), path.Base(s.Name))
-	for _, export := range exports {
-		notices = append(notices, finding.Of(finding.RockstorExport{Name: s.Name, Export: export}))
-	}
-	if err != nil {
-		notices = append(notices, finding.Of(finding.RockstorExportsUnread{Name: s.Name, Problem: phrase.Cause(err)}))
-	}
-	return notices
-}
-
-// IsFreezeNotice reports whether n is from freezeNotices.
-func IsFreezeNotice(n finding.Notice) bool {
-	return finding.Is[finding.RockstorForgets](n) || finding.Is[finding.RockstorExport](n) || finding.Is[finding.RockstorExportsUnread](n)
-}
-
-// freezeNoticesOf is like freezeNotices for a share that may have no task yet.
-func (svc *Service) freezeNoticesOf(ctx context.Context, s *sharetree.Share) ([]finding.Notice, error) {
-	if !svc.Rockstor {
-		return nil, nil
-	}
+// staysWritable reports whether a share that may have no task yet would stay writable after a handover.
+func (svc *Service) staysWritable(ctx context.Context, s *sharetree.Share) (bool, error) {
 	pool, leave, err := svc.Pools.Look(ctx, svc.Pools.Of(s.Pool, s.PoolName))
 	if err != nil {
-		return nil, err
+		return false, err
 	}
 	defer leave()
 	share, _, err := restore.FindSubvolume(ctx, pool, s.Name)
-	if err != nil {
-		return nil, err
-	}
-	return svc.freezeNotices(share), nil
+	return share.StaysWritable(), err
 }
 
 // checkTakeBack fails if Rockstor could not cope with the share of a task becoming writable again.
@@ -82,7 +52,7 @@ func (svc *Service) checkTakeBack(ctx context.Context, t state.Task) error {
 	return svc.checkThaw(ctx, pool, share)
 }
 
-// checkThaw fails if Rockstor has forgotten a read-only share, and has given its name to another.
+// checkThaw fails if Rockstor has forgotten a share that 1.3.0 made read-only, and has given its name to another.
 func (svc *Service) checkThaw(ctx context.Context, pool *pools.Pool, s btrfs.Share) error {
 	if !s.ReadOnly || s.MadeFrom.IsZero() {
 		return nil

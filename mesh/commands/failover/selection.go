@@ -12,7 +12,6 @@ import (
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/state"
-	"btrmesh/state/task"
 )
 
 // These pure functions decide which shares each command moves.
@@ -93,10 +92,7 @@ func preferring[T any](namesakes []T, isSelected func(T) bool) []T {
 
 // stillInUse returns the whole shares of the senders to which clients can still write.
 func stillInUse(senders []sharetree.Link) []*sharetree.Share {
-	return sharetree.SharesOf(seq.Filter(senders, func(l sharetree.Link) bool {
-		isReadable := l.Drift != inventory.Unreadable && l.Drift != inventory.Deleted
-		return l.Phase == task.Active && isReadable && !l.From.IsHandedTo(l.Target)
-	}))
+	return sharetree.SharesOf(seq.Filter(senders, isInUse))
 }
 
 // toLeave returns the links of the shares that are left for good, each followed by those of its parts.

@@ -29,9 +29,11 @@ import (
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/mesh/facts/sharetree"
+	"btrmesh/mesh/replication/guard"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/replication/source"
 	"btrmesh/state"
+	"btrmesh/stream"
 )
 
 // Deps are the dependencies of a Service.
@@ -44,9 +46,11 @@ type Deps struct {
 	Runs    *runs.Set
 	Members *membership.Registry
 	Peers   *peers.Set
+	Net     *stream.Endpoint
 	Contact *contact.Service
 	Log     *slog.Logger
 	Now     func() time.Time // the wall clock
+	Zone    func() *time.Location
 
 	Keys     shares.Keys
 	Rockstor bool // it manages the shares of this machine
@@ -54,6 +58,7 @@ type Deps struct {
 	Inventory *inventory.Service
 	Holders   *places.Service
 	Source    *source.Service
+	Guard     *guard.Service
 	Tasks     *tasks.Service
 	Storage   *pooladmin.Service
 	Restores  *restore.Service

@@ -113,6 +113,7 @@ func (t *takingOver) run(ctx context.Context) error {
 		t.result.Shares = append(t.result.Shares, change)
 		taken = append(taken, r)
 	}
+	t.freezeArchives(ctx, taken)
 	if err := t.inheritTasks(ctx); err != nil {
 		return err
 	}
@@ -207,6 +208,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (revert.
 			return revert.Change{}, err
 		}
 	}
+	o.MakesFolders = t.req.As == "" && !lacksShareAround(ctx, o)
 	o.IsInPlannedShare = t.dry && t.hasShareAround(r.Pool.Name, o.As)
 	promoted, err := t.promote(ctx, o, t.dry)
 	change := revert.Change{

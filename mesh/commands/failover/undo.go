@@ -123,7 +123,8 @@ func (svc *Service) undoTree(
 	change.Path = live[0].Path
 	unsent := unsentParts(live, home.Name)
 	hasWork := len(unsent) > 0
-	change.Notices = append(unsent, svc.freezeNotices(live[0])...)
+	change.Notices = unsent
+	change.StaysWritable = live[0].StaysWritable()
 	if !dry {
 		if err := svc.standDown(ctx, pool, tree, live); err != nil {
 			return fmt.Errorf("end the failover of %s: %w", root.Name, err)

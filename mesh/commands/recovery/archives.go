@@ -78,5 +78,5 @@ func (r *recovering) freeze(ctx context.Context, a archive) error {
 	if err != nil {
 		return err
 	}
-	return pool.Freeze(ctx, share)
+	return pool.Freeze(ctx, share.AsArchive())
 }

@@ -90,10 +90,11 @@ func (svc *Service) noteIgnoredFiles(p *recoveryPlan, pool *pools.Pool, s *lostS
 	if len(restoration.Forks) == 0 || sharetree.InPool(noted, func(n finding.Notice) string { return n.Share }).At(s.name).IsCovered() {
 		return nil
 	}
+	live := livePosition(s.present, restoration.Forks)
 	lostFilesOf := restoration.Forks.LostIgnoredFilesOf
 	isAbandoned := func(a model.Alarm) bool { return a.Kind == model.AbandonedBranch }
 	for _, c := range p.finder.Reported().Copies() {
-		awaitsRun := c.Ignored.IsZero() && lostFilesOf(c.Share)
+		awaitsRun := c.Ignored.IsZero() && model.Compare(live, p.finder.Reported().Position(c)) == model.NewerInPart
 		awaitsOwner := slices.ContainsFunc(c.EarlierShares, lostFilesOf) && slices.ContainsFunc(c.Alarms, isAbandoned)
 		if awaitsRun || awaitsOwner {
 			p.note(finding.Notice{Share: s.name, Finding: finding.IgnoredFilesElsewhere{Pool: pool.Name, Place: svc.Restores.PlaceOf(c)}})

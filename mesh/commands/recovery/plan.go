@@ -87,6 +87,7 @@ type recoveryPlan struct {
 	grants    []state.Grant                  // without their Pool, which an adoption may change
 	notices   []finding.Notice
 	gaps      []model.Gap
+	asOf      time.Time // see restore.Order.OthersAsOf; it includes the postponed shares
 	elsewhere loss.Survey
 	policies  []state.Policy // the stored ones
 	// inherited are the policies from vaults that this appliance lacks. Only the owner's key can have written them.
@@ -250,6 +251,9 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 		}
 	}
 	svc.noteGaps(ctx, p, known)
+	for _, s := range p.shares {
+		p.asOf = restore.Earliest(p.asOf, s.planned.AsOf)
+	}
 	return p.arrange(table.Tasks)
 }
 
@@ -356,6 +360,8 @@ func (svc *Service) orderOf(
 	if s.task != nil {
 		o = x.OrderOfTask(*s.task, req)
 	}
+	o.MakesFolders = true
+	o.OthersAsOf = p.asOf
 	o.RestoresFolders = !s.vacant // a reversion applies only whole snapshots
 	return o, nil
 }

@@ -99,9 +99,6 @@ func (r *recovering) carryOutOrder(ctx context.Context, o *restore.Order, member
 		}
 		return result, r.bind(members, result.Placed)
 	}
-	if err := restore.MakeParents(o.Pool, o.As); err != nil {
-		return restore.Built{}, fmt.Errorf("create the directories above %s: %w", o.As, err)
-	}
 	p, err := o.PrepareNew(ctx)
 	if err != nil {
 		return restore.Built{}, err

@@ -11,6 +11,8 @@ import (
 	"btrmesh/mesh/core/finding"
 )
 
+const attackedPinDuration = 30 * 24 * time.Hour
+
 // passOverAttack replaces the newest snapshot of each subvolume by its last readable one, while an alarm has evidence of an attack.
 // The parts of an attacked share return to the same time, because they may have too few unreadable files for an alarm.
 func (o *Order) passOverAttack(newest Choice) Choice {
@@ -73,6 +75,7 @@ func (f *Finder) isOpen(b Bound, s model.Snapshot) bool {
 		if slices.ContainsFunc(t.Settled, b.Overlaps) {
 			return false
 		}
+		others = append(others, seq.Filter(t.Alarms, b.Overlaps)...)
 	}
 	return !b.IsUndone(append(others, b.Alarm))
 }
@@ -83,15 +86,15 @@ func (c Choice) isDeliberate(at string) bool {
 	return c.Named || isAttacked
 }
 
-// PinAttacked pins the newest snapshots that c passes over, if o replaces the share. They may have readable work. As with
-// PinMovedFiles, the call belongs between fetching the share and publishing it, and a failure is only a notice.
+// PinAttacked pins the newest snapshots that c passes over, if o replaces the share. They may have readable work. The next run could
+// delete them, so the call belongs between fetching the share and publishing it. The share matters more, so a failure is only a notice.
 func (o *Order) PinAttacked(ctx context.Context, c Choice) (results []finding.Notice) {
 	if o.Purpose == ForCopy && !o.takesOwnName() {
 		return nil
 	}
 	now := o.Now()
 	pin := model.Pin{
-		Kind: model.PinManual, Note: "newest state after an attack", CreatedAt: now, Until: now.Add(movedPinDuration), Local: true,
+		Kind: model.PinManual, Note: "newest state after an attack", CreatedAt: now, Until: now.Add(attackedPinDuration), Local: true,
 	}
 	for _, part := range c.Subvolumes() {
 		newest, isAttacked := c.attacked[part.Path]

@@ -24,7 +24,16 @@ type Placed struct {
 	MadeFrom btrfs.UUID // zero if its files were copied
 	UUID     btrfs.UUID
 
-	clonedFrom btrfs.UUID // see model.Restoration
+	clonedFrom btrfs.UUID     // see model.Restoration
+	completion model.Snapshot // the whole one from which it has got its ignored files, or zero
+}
+
+// WithAddedFiles returns the forks of p, given those that its snapshot alone would have.
+func (p Placed) WithAddedFiles(forks model.Forks) model.Forks {
+	if p.completion.Origin.IsZero() {
+		return forks
+	}
+	return forks.Joining(p.completion)
 }
 
 // Built describes a new share.
@@ -43,7 +52,13 @@ func (o *Order) PrepareNew(ctx context.Context) (Planned, error) {
 	if o.IsInPlannedShare {
 		return o.Prepare(ctx)
 	}
-	if err := o.underName(ctx, func() error { return CheckParent(o.Pool, o.As) }); err != nil {
+	err := o.underName(ctx, func() error {
+		if o.MakesFolders {
+			return nil
+		}
+		return CheckParent(o.Pool, o.As)
+	})
+	if err != nil {
 		return Planned{}, err
 	}
 	return o.Prepare(ctx)
@@ -67,7 +82,7 @@ func (o *Order) Assemble(ctx context.Context, p Planned, finish func(*Assembling
 		err = a.addAll(ctx)
 		if err == nil {
 			a.Built.Plan.Space = p.Plan.Space // as it was before the transfers
-			a.Notices = append(a.Notices, o.PinMovedFiles(ctx, a.Notices)...)
+			a.Notices = append(a.Notices, o.AddLacking(ctx, a.Planned, a.Placed, assembly.Open)...)
 			a.Notices = append(a.Notices, o.PinAttacked(ctx, a.Choice)...)
 			err = finish(a)
 		}
@@ -130,6 +145,11 @@ func (a *Assembling) addAll(ctx context.Context) error {
 func (a *Assembling) Publish(ctx context.Context) error {
 	if err := a.noteRestorations(); err != nil {
 		return err
+	}
+	if a.MakesFolders && CheckParent(a.Pool, a.As) != nil {
+		if err := btrfs.MakeFolders(a.Pool.Path, a.As, a.Root.Provenance.Folders); err != nil {
+			return fmt.Errorf("create the directories above %s: %w", a.As, err)
+		}
 	}
 	return a.underName(ctx, func() error { return a.assembly.Publish(ctx, a.As) })
 }
@@ -244,7 +264,11 @@ func (a *Assembling) noteRestorations() error {
 		}
 		restoration := model.Restoration{
 			ID: one.Snapshot.ShareID(), Of: one.Snapshot.Share, Lineage: one.Snapshot.Lineage,
-			Forks: model.ForksOfRestore(one.Snapshot, declined), Promoted: a.Purpose != ForCopy, ClonedFrom: one.clonedFrom,
+			Forks: one.WithAddedFiles(model.ForksOfRestore(one.Snapshot, declined)), Promoted: a.Purpose != ForCopy, ClonedFrom: one.clonedFrom,
+		}
+		if !a.OthersAsOf.IsZero() {
+			restoration.RecoveredAt = a.Now()
+			restoration.AsOf = a.AsOf
 		}
 		if err := a.Catalog.In(a.Pool).NoteRestore(one.UUID, restoration); err != nil {
 			return err

@@ -25,7 +25,7 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []finding
 	// The parts of a handover end with their own last snapshots.
 	isHandedOver := from.Shelf != nil && from.Shelf.Task.HasSentLast()
 	if !part.Exact && !isHandedOver {
-		notices = append(notices, finding.Of(finding.PartOfOtherTime{Snapshot: part.Snapshot.Name, Moved: o.movedFiles(c, part)}))
+		notices = append(notices, finding.Of(finding.PartOfOtherTime{Snapshot: part.Snapshot.Name}))
 	}
 	if part.Snapshot.Provenance.Edited {
 		notices = append(notices, finding.Of(finding.Edited{Snapshot: part.Snapshot.Name}))
@@ -34,7 +34,7 @@ func (o *Order) findings(c Choice, part nesting.Part, from StoredCopy) []finding
 		notices = append(notices, finding.Of(finding.Unreadable{Snapshot: part.Snapshot.Name, Files: files}))
 	}
 	if from.IsFiltered() {
-		notices = append(notices, finding.Of(finding.Filtered{Ignored: from.Provenance.Ignored, Snapshot: from.lastUnfiltered()}))
+		notices = o.withFilterNotices(notices, part, from)
 	}
 	if passed := c.passedOver(part); passed != "" {
 		notices = append(notices, finding.Of(finding.PassedOver{Snapshot: passed}))

@@ -143,20 +143,8 @@ func (o *Order) prepareWithParents(ctx context.Context) (Planned, error) {
 				Hint(hint.Restore.For(outer.Name).With("--as", outer.Share))
 		}
 	}
-	return o.Prepare(ctx)
-}
-
-// MakeParents creates the plain directories above a share.
-func MakeParents(pool *pools.Pool, name string) error {
-	dir, _ := path.Split(name)
-	if dir == "" {
-		return nil
-	}
-	root, err := os.OpenRoot(pool.Path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(root.MkdirAll(path.Clean(dir), 0o755), root.Close())
+	o.MakesFolders = true
+	return o.PrepareNew(ctx)
 }
 
 // hasLinkAbove reports whether the way to a path of a pool leads through something other than a directory.

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -49,6 +50,10 @@ type Order struct {
 	HandedOver []model.Part          // parts that the chosen snapshot may not list
 	Keepers    map[btrfs.UUID]string // with shelves: by origin, the task that holds a fetched snapshot as its parent
 
+	// OthersAsOf is the oldest Planned.AsOf among the shares of a recovery. It is zero for any other order.
+	OthersAsOf time.Time
+
+	MakesFolders     bool // the missing folders above the share are created
 	IsInPlannedShare bool // in a dry run, the share around it would exist by then
 	RestoresFolders  bool // a part that was never copied returns as the folder that it was before
 }

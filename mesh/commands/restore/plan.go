@@ -75,6 +75,7 @@ func (p *Plan) Add(other Plan) {
 // Planned is a choice with all that the owner should know about it.
 type Planned struct {
 	Choice
+	AsOf    time.Time // when all its subvolumes were last known to be current; zero if no file can have moved into any
 	Plan    Plan
 	Notices []finding.Notice
 }
@@ -126,7 +127,7 @@ func (o *Order) Describe(ctx context.Context, c Choice, used map[string]StoredCo
 		}
 		p.Plan.Parts = append(p.Plan.Parts, row)
 	}
-	p.Notices = append(p.Notices, o.toNewerFiltered(p.Notices)...)
+	p.AsOf = o.Finder.oldestState(c)
 	p.Plan.Space = []Space{space}
 	p.Plan.Gaps = SortGaps(p.Plan.Gaps)
 	return p, nil
@@ -138,10 +139,7 @@ func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting
 	row.Gap = part.Gap()
 	row.Snapshot = part.Snapshot.Name
 	row.Taken = part.Snapshot.Taken
-	row.From = o.Name() + ":" + o.Pool.Name
-	if from.Shelf != nil {
-		row.From = o.PlaceOf(from.Shelf.Copy)
-	}
+	row.From = o.placeOfCopy(from)
 	switch {
 	case o.Purpose != ForRollback || !operation.IsQuickPreview(ctx):
 		row.Bytes = o.sizeOf(ctx, from)
@@ -157,6 +155,13 @@ func (o *Order) describeFound(ctx context.Context, row PlannedPart, part nesting
 // PlaceOf returns the place of a copy as APPLIANCE:POOL.
 func (svc *Service) PlaceOf(c inventory.Copy) string {
 	return svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
+}
+
+func (x Fetcher) placeOfCopy(c StoredCopy) string {
+	if c.Shelf == nil {
+		return x.Name() + ":" + x.Pool.Name
+	}
+	return x.PlaceOf(c.Shelf.Copy)
 }
 
 // maxLocalMeasuring limits the time that one command spends on the sizes of snapshots that need no space.

@@ -99,11 +99,7 @@ func (x Fetcher) openDirectory(ctx context.Context, copies []StoredCopy, share, 
 			d.Locations = append(d.Locations, browse.Location{Appliance: x.Name(), Pool: x.Pool.Name, Store: store})
 			continue
 		}
-		if visit, isVisited := c.Shelf.Holder.(*places.Visit); isVisited {
-			d.Locations = append(d.Locations, visit.Files(c.Shelf.Copy))
-			continue
-		}
-		location, leave := x.Files(ctx, c.Shelf.Copy)
+		location, leave := x.openShelf(ctx, c.Shelf)
 		releases = append(releases, leave)
 		d.Locations = append(d.Locations, location)
 	}
@@ -112,6 +108,14 @@ func (x Fetcher) openDirectory(ctx context.Context, copies []StoredCopy, share, 
 			leave()
 		}
 	}
+}
+
+// openShelf gives access to the files of a replica, until release is called.
+func (x Fetcher) openShelf(ctx context.Context, at *Shelf) (_ browse.Location, release func()) {
+	if visit, isVisited := at.Holder.(*places.Visit); isVisited {
+		return visit.Files(at.Copy), func() {}
+	}
+	return x.Files(ctx, at.Copy)
 }
 
 // PartName returns the value of Notice.Part for a path of a share.

@@ -148,11 +148,6 @@ func (o *Order) CreateForTask(ctx context.Context, p Planned) (Built, error) {
 		if o.As == o.Task.Share { // first, because no command would do it for a share that exists
 			a.Notices = append(a.Notices, o.ContinueReplicas(ctx, a.Placed)...)
 		}
-		if o.lacksOwnParent() {
-			if err := MakeParents(o.Pool, o.As); err != nil {
-				return fmt.Errorf("create the directories above %s: %w", o.As, err)
-			}
-		}
 		return a.Publish(ctx)
 	})
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/internal/ignore"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/facts/inventory"
@@ -16,7 +15,6 @@ type tip struct {
 	model.Position
 	name, place string
 	repeats     model.Point // see model.Provenance
-	ignored     ignore.Filter
 	intact      bool
 	settled     bool // the owner has acknowledged that a restore left it out, or it has no work of its own
 }
@@ -33,7 +31,7 @@ func (f *Finder) otherTips(s model.Snapshot) []finding.Notice {
 	var notices []finding.Notice
 	for _, t := range all.list {
 		if order, isLacking := all.lacks(s.Position(), t); isLacking {
-			notices = append(notices, finding.Of(finding.WorkElsewhere{Snapshot: t.name, Place: t.place, Order: order, Ignored: t.ignored}))
+			notices = append(notices, finding.Of(finding.WorkElsewhere{Snapshot: t.name, Place: t.place, Order: order}))
 		}
 	}
 	return notices
@@ -134,7 +132,7 @@ func (f *Finder) tipsOf(s model.Snapshot) tips {
 	for _, c := range inv.Copies() {
 		isCopy := c.Share == s.Share || (keys[c.ID.Key] && isRelated(inv.Position(c)))
 		if isCopy && c.State == inventory.Intact && !listed[c.Route()] {
-			all.list = append(all.list, tip{Position: inv.Position(c), name: c.SnapshotName, place: placeOf(c), intact: true, ignored: c.Ignored})
+			all.list = append(all.list, tip{Position: inv.Position(c), name: c.SnapshotName, place: placeOf(c), intact: true})
 		}
 	}
 	return all
@@ -156,7 +154,7 @@ func (all *tips) add(place string, history []model.Snapshot, isSettled bool) {
 		hasNoOwnWork := s.Provenance.Repeats != model.Point{} && history[len(history)-1].Supersedes(s)
 		all.list = append(all.list, tip{
 			Position: s.Position(), name: s.Name, place: place, intact: s.IsIntact(), settled: isAcknowledged || hasNoOwnWork,
-			repeats: s.Provenance.Repeats, ignored: s.Provenance.Ignored,
+			repeats: s.Provenance.Repeats,
 		})
 	}
 }

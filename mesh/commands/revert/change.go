@@ -23,6 +23,7 @@ type Change struct {
 	Folder            string // see model.Reversion
 	Nested            int    // subvolumes inside it that are included
 	Unchanged         bool   // an earlier command has done it, or nothing differs
+	StaysWritable     bool   // although it is no longer in use here
 
 	Snapshot string // the state that the share has afterwards; empty if that has yet to arrive
 	Taken    time.Time

@@ -46,7 +46,7 @@ func (svc *Service) freezeArchives(ctx context.Context, pool *pools.Pool, r mode
 		}
 		live, err := pool.ShareByUUID(ctx, part.Share)
 		if err == nil {
-			err = pool.Freeze(ctx, live)
+			err = pool.Freeze(ctx, live.AsArchive())
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // createPart has replaced it
 			return fmt.Errorf("make %s read-only again: %w", record.Name, err)

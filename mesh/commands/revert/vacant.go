@@ -3,6 +3,7 @@ package revert
 import (
 	"context"
 	"fmt"
+	"os"
 	"path"
 	"slices"
 
@@ -48,7 +49,6 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		filled = append(filled, restore.Placed{Path: step.Path, Snapshot: step.Snapshot, MadeFrom: step.To})
 	}
 	p.Notices = append(p.Notices, o.ContinueReplicas(ctx, filled)...)
-	p.Notices = append(p.Notices, o.PinMovedFiles(ctx, chosen.Notices)...)
 	p.Notices = append(p.Notices, o.PinAttacked(ctx, chosen.Choice)...)
 	if err := p.checkStillVacant(ctx); err != nil {
 		return restore.Built{}, err
@@ -67,8 +67,12 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		}
 		filled[i].UUID = live.UUID
 	}
+	added, err := svc.addLacking(ctx, o, chosen, filled)
+	if err != nil {
+		return restore.Built{}, err
+	}
 	chosen.Plan = p.inPlace()
-	chosen.Notices = slices.Concat(p.Notices, begun.Notices())
+	chosen.Notices = slices.Concat(p.Notices, begun.Notices(), added)
 	hadFiles := func(saved btrfs.Snapshot) bool {
 		empty, err := IsEmpty(ctx, o.Pool, btrfs.Share{UUID: saved.UUID})
 		return err != nil || !empty
@@ -79,6 +83,28 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		}))
 	}
 	return restore.Built{Planned: chosen, Placed: filled}, nil
+}
+
+// addLacking completes the filled subvolumes, and records the snapshots whose files they have got.
+func (svc *Service) addLacking(ctx context.Context, o *restore.Order, chosen restore.Planned, filled []restore.Placed) ([]finding.Notice, error) {
+	notices := o.AddLacking(ctx, chosen, filled, func(at string) (*os.File, error) {
+		return o.Pool.OpenUUID(filled[slices.IndexFunc(filled, func(one restore.Placed) bool { return one.Path == at })].UUID)
+	})
+	if !slices.ContainsFunc(chosen.Notices, finding.Is[finding.IgnoredFilesAdded]) {
+		return notices, nil
+	}
+	reversions, err := svc.Catalog.In(o.Pool).Reversions()
+	if err != nil {
+		return nil, err
+	}
+	r, _ := reversions.Of(filled[0].UUID)
+	r.Parts = slices.Clone(r.Parts)
+	for i, part := range r.Parts {
+		if n := slices.IndexFunc(filled, func(one restore.Placed) bool { return one.Path == part.Path }); n >= 0 {
+			r.Parts[i].Forks = filled[n].WithAddedFiles(part.Forks)
+		}
+	}
+	return notices, svc.Catalog.In(o.Pool).NoteReversion(r)
 }
 
 // checkStillVacant fails if clients have saved files during the transfer, because the reversion would remove them.

@@ -84,6 +84,8 @@ type ShareChange struct {
 	Nested    int64  `json:"nested,omitempty"`    // subvolumes inside it that are included
 	Unchanged bool   `json:"unchanged,omitempty"` // an earlier command has done it, or nothing differs
 
+	StaysWritable bool `json:"stays_writable,omitempty"` // although it is no longer in use here
+
 	Snapshot    string    `json:"snapshot,omitempty"` // the state that the share has afterwards
 	TakenAt     time.Time `json:"taken_at,omitzero"`
 	FetchedFrom string    `json:"fetched_from,omitempty"` // if that state was not on this pool

@@ -34,7 +34,17 @@ type NotHandedOver struct {
 }
 
 func (f NotHandedOver) explain(string) hint.Hint {
-	return f.Next.Introf("%s still has %s in use, and its latest changes stay there. %s", f.Appliance, btrfs.Some(f.Shares), f.Next.Lead)
+	return f.Next.Introf("%s still has %s in use, and changes after its last run stay there. %s", f.Appliance, btrfs.Some(f.Shares), f.Next.Lead)
+}
+
+// LastRunFailed means that a failover lacks changes that its source has.
+type LastRunFailed struct {
+	Appliance string
+	Problem   phrase.Text
+}
+
+func (f LastRunFailed) explain(string) hint.Hint {
+	return hint.Say("%s has not sent all of its latest changes: %s", f.Appliance, f.Problem)
 }
 
 // ReturnGranted means that an appliance may now write some shares into a pool.

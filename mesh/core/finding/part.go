@@ -3,7 +3,6 @@ package finding
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/hint"
@@ -11,39 +10,10 @@ import (
 )
 
 // PartOfOtherTime means that a part and its share are from different times.
-type PartOfOtherTime struct {
-	Snapshot string
-	Moved    EarlierFiles // gets the files that neither has
-}
+type PartOfOtherTime struct{ Snapshot string }
 
 func (f PartOfOtherTime) explain(subject string) hint.Hint {
-	text := phrase.Sprintf("%s is from snapshot %s, which was not taken together with the share around it", subject, phrase.Snapshot(f.Snapshot))
-	if f.Moved.Snapshot == "" {
-		return hint.Say("%s", text)
-	}
-	return f.Moved.restore().Intro(text + ". Files that moved between them may be in neither. To get those, and any deleted since")
-}
-
-// MovedFilesPinned means that the snapshot that another finding recommends is kept for a while.
-type MovedFilesPinned struct {
-	Moved EarlierFiles
-	Until time.Time
-}
-
-func (f MovedFilesPinned) explain(string) hint.Hint {
-	return hint.Say("snapshot %s of %s is pinned for that restore until %s", phrase.Snapshot(f.Moved.Snapshot),
-		f.Moved.From, f.Until.Format(time.DateOnly))
-}
-
-// MovedFilesNotPinned means that the snapshot that another finding recommends may expire.
-type MovedFilesNotPinned struct {
-	Moved   EarlierFiles
-	Problem phrase.Text
-}
-
-func (f MovedFilesNotPinned) explain(string) hint.Hint {
-	return hint.Say("restore from snapshot %s of %s now, because it could not be pinned: %s",
-		phrase.Snapshot(f.Moved.Snapshot), f.Moved.From, f.Problem)
+	return hint.Say("%s is from snapshot %s, which was not taken together with the share around it", subject, phrase.Snapshot(f.Snapshot))
 }
 
 // PartLeftEmpty means that a part has no snapshot for the chosen time.
@@ -215,15 +185,4 @@ func renewImages(dir string) string {
 		return "run docker" + prune
 	}
 	return "delete the images with their tool, and download them again"
-}
-
-// MovedFiles returns the restore of files that n recommends, if any.
-func (n Notice) MovedFiles() EarlierFiles {
-	switch f := n.Finding.(type) {
-	case PartOfOtherTime:
-		return f.Moved
-	case PartLeftEmpty:
-		return f.Moved
-	}
-	return EarlierFiles{}
 }

@@ -95,7 +95,6 @@ type WorkElsewhere struct {
 	Snapshot string      // empty if it is not known
 	Task     string      // restores it, if the share is already back
 	Order    model.Order // of the restored state to Snapshot
-	Ignored  ignore.Filter
 }
 
 func (f WorkElsewhere) explain(subject string) hint.Hint {
@@ -110,8 +109,6 @@ func (f WorkElsewhere) explain(subject string) hint.Hint {
 	switch {
 	case f.Order == model.SameInPart, f.Order == model.NewerInPart:
 		return about(subject, "%s may have ignored files that the chosen snapshot lacks", tip)
-	case f.Order == model.Older && !f.Ignored.IsZero():
-		return about(subject, "%s is newer, but leaves out %s", tip, f.Ignored)
 	case f.Order == model.Older && f.Snapshot != "":
 		return about(subject, "%s has a newer snapshot, %s", place, phrase.Snapshot(f.Snapshot))
 	case f.Order == model.Older:
@@ -171,11 +168,33 @@ func (f IgnoredFilesStay) explain(subject string) hint.Hint {
 	return about(subject, "this copy leaves out %s; those files stay as they are", f.Ignored)
 }
 
-// NewerIsFiltered means that a rollback brings the newer work of a filtered snapshot.
-type NewerIsFiltered struct{ Next hint.Hint }
+// IgnoredFilesAdded means that the files which the chosen copy ignores come from another snapshot.
+type IgnoredFilesAdded struct {
+	Ignored         ignore.Filter
+	Snapshot, Place string
+}
 
-func (f NewerIsFiltered) explain(string) hint.Hint {
-	return f.Next.Intro("afterwards, to get the newest state and keep the ignored files")
+func (f IgnoredFilesAdded) explain(subject string) hint.Hint {
+	return about(subject, "this copy leaves out %s; those that snapshot %s on %s has are added from there",
+		f.Ignored, phrase.Snapshot(f.Snapshot), phrase.PlaceAt(f.Place))
+}
+
+// DeletedFilesAdded means that some deleted paths have returned, because another share or part is from before their deletion.
+type DeletedFilesAdded struct{ Paths []string }
+
+func (f DeletedFilesAdded) explain(subject string) hint.Hint {
+	return about(subject, "brought back the recently deleted %s, which may have moved into a share or part whose copy is older",
+		btrfs.Some(f.Paths))
+}
+
+// FilesNotAdded means that the ignored or recently deleted files could not be added.
+type FilesNotAdded struct {
+	Share   string // POOL:NAME
+	Problem phrase.Text
+}
+
+func (f FilesNotAdded) explain(string) hint.Hint {
+	return hint.Restore.For(f.Share).Introf("%s may lack ignored or moved files: %s. To add all files that it ever had", f.Share, f.Problem)
 }
 
 // EmptyPassedOver means that the patterns of a newer snapshot leave out every file.

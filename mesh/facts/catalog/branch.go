@@ -30,6 +30,17 @@ func (p *Pool) Restoration(share btrfs.Share) (model.Restoration, bool, error) {
 	return restoration, found, nil
 }
 
+// Restorations returns those of all subvolumes, in no order.
+func (p *Pool) Restorations() (all []model.Restoration, _ error) {
+	stored, err := p.records()
+	for _, r := range stored {
+		if r.Restoration != nil {
+			all = append(all, *r.Restoration)
+		}
+	}
+	return all, err
+}
+
 // RestoredCopies returns the shares that were restored beside their originals. It maps their names to Restoration.Of.
 // It calls list only if the pool has ever had a restore.
 func (p *Pool) RestoredCopies(list func() map[string]btrfs.Share) (map[string]btrfs.UUID, error) {

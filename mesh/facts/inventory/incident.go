@@ -82,13 +82,12 @@ func (svc *Service) IsAcknowledged(a model.Alarm) bool {
 	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Acknowledged, a.Repeats) })
 }
 
-// HasSlowAttackIn reports whether this appliance has found evidence of an attack on one of its shares after the snapshot
-// at one point and up to that at another, and the attack had begun in an earlier run.
-func (svc *Service) HasSlowAttackIn(after, upTo model.Point) bool {
-	isWithin := func(a model.Alarm) bool {
-		return a.HasEvidence() && !a.IsSudden() && upTo.Reaches(a.SeenAt) && !after.Reaches(a.SeenAt)
+// AttacksOn returns the alarms for which this appliance has found evidence in the snapshots of one of its subvolumes.
+func (svc *Service) AttacksOn(share btrfs.UUID) (attacks []model.Alarm) {
+	for _, t := range svc.ReportOf(svc.Me).Tasks {
+		attacks = append(attacks, seq.Filter(t.Alarms, func(a model.Alarm) bool { return a.HasEvidence() && a.SeenAt.Share == share })...)
 	}
-	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Alarms, isWithin) })
+	return attacks
 }
 
 // GuardOf returns the setting by which the guard judges a local replica, given the replica's own.

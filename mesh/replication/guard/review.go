@@ -213,8 +213,12 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if err != nil {
 		return err
 	}
-	isSlowAttack := r.isSlowAttackOnSource(c)
-	if seen.isEvidence || isSlowAttack {
+	told, err := r.followSource(c)
+	if err != nil {
+		return err
+	}
+	seen = told.over(seen, baselines[len(baselines)-1])
+	if seen.isEvidence || told.isSlow {
 		if baselines, err = r.measureExactly(ctx, c, baselines, t); err != nil {
 			return err
 		}
@@ -224,8 +228,8 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if err != nil {
 		return err
 	}
-	if isSlowAttack && !v.isMassChange() {
-		v = verdict{pins: alarmPins(baselines, r.Now()), isAttack: true}
+	if told.isSlow {
+		v = told.withSlowAttack(v, baselines, r.Now())
 	}
 	if !v.isMassChange() {
 		return r.watch(baselines)
@@ -246,13 +250,6 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		}
 	}
 	return nil
-}
-
-// isSlowAttackOnSource reports whether a vault has just received an attack whose start its source may no longer have. The vault
-// cannot find the evidence itself, but its baselines reach further back.
-func (r review) isSlowAttackOnSource(c comparison) bool {
-	previous := c.earlier[len(c.earlier)-1]
-	return model.IsVault(r.pool.Name) && !r.rules.Off && r.Inventory.HasSlowAttackIn(previous.Point(), c.snap.Point())
 }
 
 // measureExactly does for all baselines what measure does only for those that reach the threshold.

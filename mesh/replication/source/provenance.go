@@ -84,6 +84,9 @@ func (svc *Service) provenanceOf(
 	}
 	provenance := model.Provenance{ID: record.ID, Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
 	provenance.Gaps = btrfs.DescribeGaps(job.Gaps)
+	if provenance.Folders, err = btrfs.ReadFolders(pool.Path, share.Name); err != nil { // the rest of the record matters more
+		svc.Log.Warn("folders above the share not recorded", "share", share.Name, "err", err)
+	}
 	if len(job.Suspects) > 0 { // it differs from the last one, perhaps without a change of the share
 		provenance.Sequence = job.Snapshot.OTransID
 	}

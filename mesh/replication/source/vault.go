@@ -62,6 +62,9 @@ func (v *toVault) send(ctx context.Context, d plan.Decision, awaitReview func())
 		return err
 	}
 	v.sent.Ignored = v.filter
+	if v.sent.Others, err = v.session.Others(); err != nil {
+		return err
+	}
 	provenance, err := v.sent.Encode()
 	if err != nil {
 		return err

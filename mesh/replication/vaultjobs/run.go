@@ -214,7 +214,11 @@ func (s *Session) Tidy(ctx context.Context) error {
 	if s.lacksPins {
 		return nil
 	}
-	return s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)
+	err := s.svc.retain(ctx, s.vault, s.task.Replica(), s.task.KeepTarget)
+	if len(s.svc.Inventory.AttacksOn(s.task.ShareUUID)) > 0 { // this appliance may be lost before the next upkeep
+		err = errors.Join(err, s.svc.saveManifest(ctx, s.vault))
+	}
+	return err
 }
 
 // record reads the entry of the replica in the database, which may be zero.

@@ -27,16 +27,11 @@ func (v *Visit) Backup() *browse.Backup {
 		b.Claims = append(b.Claims, browse.NameClaim{Source: r.Source, Key: r.Share, Name: name, Ended: writer.IsGivenUp()})
 	}
 	b.Store = func(r receive.Replica) browse.Store { return v.WithBins(r.Share, v.Files(history(r))) }
-	b.BeforeMassChange = func(r receive.Replica) (string, error) {
+	b.Alarms = func(r receive.Replica) ([]model.Alarm, error) {
 		if v.Owner == "" {
-			return "", errors.New("the vault's list of pins is missing")
+			return nil, errors.New("the vault's list of pins is missing")
 		}
-		for _, alarm := range model.Alarms(history(r)) {
-			if alarm.Kind == model.MassChange {
-				return alarm.Snapshot, nil
-			}
-		}
-		return "", pinsErr
+		return model.Alarms(history(r)), pinsErr
 	}
 	return b
 }

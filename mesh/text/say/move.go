@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/seq"
@@ -122,8 +121,11 @@ func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string
 func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, share string) (planned, done string) {
 	state := "its state of " + s.Moment(c.TakenAt)
 	switch {
-	case o.Kind == control.KindHandover && c.Share == btrfs.TopName:
+	case o.Kind == control.KindHandover && c.StaysWritable:
 		return "hand " + share + " over to " + o.Peer + "; it stays writable", share + " is handed over but stays writable, so keep clients away"
+	case c.StaysWritable:
+		return "leave " + share + " to " + o.Peer + ", and stop its tasks; it stays writable here",
+			share + " belongs to " + o.Peer + ", and its tasks here have stopped. It stays writable, so keep clients away"
 	case o.Kind == control.KindUndo:
 		return "leave " + share + " to " + o.Peer + Prefixed(", and keep it here, read-only, at ", c.Path),
 			share + " belongs to " + o.Peer + " again" + Prefixed(", and stays here, read-only, at ", c.Path)

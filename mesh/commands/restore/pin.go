@@ -3,48 +3,17 @@ package restore
 import (
 	"context"
 	"errors"
-	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/internal/seq"
-	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
-const movedPinDuration = 30 * 24 * time.Hour
-
 var errNotContinued = errors.New("no task of this appliance continues its replica")
-
-// PinMovedFiles pins the snapshots that notices name for moved files, if o replaces a lost share. The next run could delete
-// them, so the call belongs between fetching the share and publishing it. The share matters more, so a failure is only a notice.
-func (o *Order) PinMovedFiles(ctx context.Context, notices []finding.Notice) (results []finding.Notice) {
-	if o.Purpose != ForRecovery && !o.takesOwnName() {
-		return nil
-	}
-	now := o.Now()
-	pin := model.Pin{
-		Kind: model.PinManual, Note: "may have files that the recovery lacks", CreatedAt: now, Until: now.Add(movedPinDuration), Local: true,
-	}
-	isDone := map[btrfs.UUID]bool{}
-	for _, n := range notices {
-		moved := n.MovedFiles()
-		if moved.Snapshot == "" || isDone[moved.Source.Origin] {
-			continue
-		}
-		isDone[moved.Source.Origin] = true
-		result := finding.Of(finding.MovedFilesPinned{Moved: moved, Until: pin.Until})
-		if err := o.pinWithParts(ctx, moved.Source, pin); err != nil {
-			result = finding.Of(finding.MovedFilesNotPinned{Moved: moved, Problem: Reason(err)})
-		}
-		results = append(results, result)
-	}
-	return results
-}
 
 func (o *Order) takesOwnName() bool {
 	return o.Purpose == ForCopy && o.Task != nil && o.As == o.Task.Share
