@@ -14,7 +14,6 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/spelling"
 	"btrmesh/internal/step"
-	"btrmesh/mesh/commands/failover"
 	"btrmesh/mesh/commands/revert"
 	"btrmesh/mesh/commands/rollback"
 	"btrmesh/mesh/core/control"

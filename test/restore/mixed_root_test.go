@@ -72,7 +72,7 @@ func TestRecover_ReturnsMovedFilesFromAVaultAlone(t *testing.T) {
 	moveAndCopyInbox(a, "box")
 	a.Kill(syscall.SIGKILL)
 	c.Start()
-	c.Must("recover", "--from", vault, "--key-file", key, "--yes")
+	wantOutput(t, c, "brought back the recently deleted scan", "recover", "--from", vault, "--key-file", key, "--yes")
 	wantMovedFilesBack(c)
 }
 

@@ -113,7 +113,7 @@ func (r refill) addDeleted(ctx context.Context, since time.Time) ([]string, erro
 	history := seq.Filter(r.historyUpTo(r.part), func(s model.Snapshot) bool { return s.Share == chosen.Share && !s.Provenance.Unfinished })
 	var start time.Time // of the state that was current then
 	for i, s := range slices.Backward(history) {
-		if !s.Taken.After(since) {
+		if !s.Taken.After(since) && s.Origin != chosen.Origin {
 			start = s.Taken
 			history = history[i:]
 			break

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/shares"
 )
 
@@ -93,18 +94,31 @@ func (svc *Service) addLacking(ctx context.Context, o *restore.Order, chosen res
 	if !slices.ContainsFunc(chosen.Notices, finding.Is[finding.IgnoredFilesAdded]) {
 		return notices, nil
 	}
-	reversions, err := svc.Catalog.In(o.Pool).Reversions()
+	return notices, noteAddedFiles(svc.Catalog.In(o.Pool), filled)
+}
+
+// noteAddedFiles updates the forks in the finished reversion of filled, and in the records of the parts that it has created.
+func noteAddedFiles(pool *catalog.Pool, filled []restore.Placed) error {
+	reversions, err := pool.Reversions()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r, _ := reversions.Of(filled[0].UUID)
 	r.Parts = slices.Clone(r.Parts)
-	for i, part := range r.Parts {
-		if n := slices.IndexFunc(filled, func(one restore.Placed) bool { return one.Path == part.Path }); n >= 0 {
-			r.Parts[i].Forks = filled[n].WithAddedFiles(part.Forks)
+	for _, one := range filled {
+		if i := slices.IndexFunc(r.Parts, func(part model.RevertedPart) bool { return part.Path == one.Path }); i >= 0 {
+			r.Parts[i].Forks = one.WithAddedFiles(r.Parts[i].Forks)
+		}
+		restoration, isCreated, err := pool.Restoration(btrfs.Share{UUID: one.UUID})
+		if err == nil && isCreated {
+			restoration.Forks = one.WithAddedFiles(restoration.Forks)
+			err = pool.NoteRestore(one.UUID, restoration)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return notices, svc.Catalog.In(o.Pool).NoteReversion(r)
+	return pool.NoteReversion(r)
 }
 
 // checkStillVacant fails if clients have saved files during the transfer, because the reversion would remove them.
