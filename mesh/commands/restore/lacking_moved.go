@@ -101,7 +101,8 @@ func (o *Order) mixedSince(p Planned, s model.Snapshot) (time.Time, error) {
 			since = Earliest(since, other.AsOf)
 		}
 	}
-	if !s.Taken.After(since) {
+	mayFollow := since.Before(s.Taken.Add(time.Second)) && !since.Equal(s.Taken) // its time is rounded down
+	if !mayFollow || since.Equal(o.Finder.lastCurrent(s)) {
 		return time.Time{}, nil
 	}
 	return since, nil
