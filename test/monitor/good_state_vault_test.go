@@ -21,6 +21,7 @@ func withHomesInVault(t *testing.T, test func(a *meshtest.Member, recoverElsewhe
 		save(a, "homes", map[string]string{"diary": "work"})
 		test(a, func() (*meshtest.Member, string) {
 			a.Crash()
+			time.Sleep(time.Minute)
 			_, err := spare.AddVault(spare.Ctx(), control.AddVault{Location: v.Dir, Key: v.Key, MustExist: true, TakeOver: true})
 			spare.Check(err)
 			return spare, spare.TryRecover(control.RecoveryScope{}).Warning

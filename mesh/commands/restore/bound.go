@@ -71,6 +71,9 @@ func (b Bound) FollowsAnother(bounds []Bound) bool {
 	})
 }
 
+// hasSampled reports whether the place of b has found the evidence itself. A vault only repeats that of its source.
+func (b Bound) hasSampled() bool { return b.HasEvidence() && !model.IsVault(b.Copy.PoolName) }
+
 // tightens reports whether b shows that the change which raised loose began later than loose says.
 func (b Bound) tightens(loose Bound) bool {
 	pinned, isListed := Selector{Text: b.Snapshot}.Find(b.History)
@@ -86,11 +89,11 @@ func (b Bound) tightens(loose Bound) bool {
 		return false
 	}
 	// Evidence dates an attack. A count cannot, because it includes the work before. A source keeps too few snapshots to date a slow one.
-	datesAttack := b.HasEvidence() && (b.IsSudden() || (!b.IsLocal() && !isFirstCopy))
+	datesAttack := b.hasSampled() && (b.IsSudden() || (!b.IsLocal() && !isFirstCopy))
 	switch {
-	case loose.HasEvidence() && !b.HasEvidence():
+	case loose.hasSampled() && !b.hasSampled():
 		return false
-	case datesAttack && !loose.HasEvidence():
+	case datesAttack && !loose.hasSampled():
 		return b.Overlaps(loose.Alarm)
 	}
 	// A place whose first copy dates from the middle of an attack has seen less of it.

@@ -217,8 +217,7 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if err != nil {
 		return err
 	}
-	seen = told.over(seen, baselines[len(baselines)-1])
-	if seen.isEvidence || told.isSlow {
+	if seen.isEvidence || told.needsAlarm {
 		if baselines, err = r.measureExactly(ctx, c, baselines, t); err != nil {
 			return err
 		}
@@ -228,8 +227,8 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if err != nil {
 		return err
 	}
-	if told.isSlow {
-		v = told.withSlowAttack(v, baselines, r.Now())
+	if told.needsAlarm {
+		v = told.addTo(v, baselines, r.Now())
 	}
 	if !v.isMassChange() {
 		return r.watch(baselines)

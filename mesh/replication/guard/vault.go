@@ -12,8 +12,8 @@ import (
 
 // testimony is the source's finding about the changes that a vault has just received. The zero value means no attack.
 type testimony struct {
-	scrambled int64 // zero if the attack has been undone
-	isSlow    bool  // the source may no longer have its start, but the baselines of the vault reach further back
+	needsAlarm bool  // the source may no longer have the start of the attack, but the baselines of the vault reach further back
+	scrambled  int64 // zero if the attack has been undone
 }
 
 // followSource returns the testimony about the snapshot of c. It also ends the alarms whose folders the source has seen return.
@@ -27,7 +27,7 @@ func (r review) followSource(c comparison) (told testimony, _ error) {
 		if !c.snap.Point().Reaches(a.SeenAt) || previous.Reaches(a.SeenAt) {
 			continue
 		}
-		told.isSlow = told.isSlow || !a.IsSudden()
+		told.needsAlarm = told.needsAlarm || !a.IsSudden() || !a.IsUndone(attacks)
 		if !a.IsUndone(attacks) {
 			told.scrambled = max(told.scrambled, a.Scrambled)
 		}
@@ -48,16 +48,8 @@ func (r review) followSource(c comparison) (told testimony, _ error) {
 	return told, nil
 }
 
-// over returns the sample of a sudden attack since the previous snapshot, or else own.
-func (t testimony) over(own sample, previous baseline) sample {
-	if t.scrambled == 0 || t.isSlow || previous.lost == 0 { // the vault may ignore the files
-		return own
-	}
-	return sample{Scrambled: t.scrambled, since: previous, isEvidence: true}
-}
-
-// withSlowAttack returns v with an alarm that has the evidence.
-func (t testimony) withSlowAttack(v verdict, baselines []baseline, now time.Time) verdict {
+// addTo returns v with an alarm that has the evidence.
+func (t testimony) addTo(v verdict, baselines []baseline, now time.Time) verdict {
 	if !slices.ContainsFunc(v.pins, newPin.isAlarm) {
 		v = verdict{pins: alarmPins(baselines, now), isAttack: true}
 	}
