@@ -87,7 +87,7 @@ type recoveryPlan struct {
 	grants    []state.Grant                  // without their Pool, which an adoption may change
 	notices   []finding.Notice
 	gaps      []model.Gap
-	asOf      time.Time // see restore.Order.OthersAsOf; it includes the postponed shares
+	checks    []model.Check // of all lost shares, including the postponed ones
 	elsewhere loss.Survey
 	policies  []state.Policy // the stored ones
 	// inherited are the policies from vaults that this appliance lacks. Only the owner's key can have written them.
@@ -252,7 +252,7 @@ func (svc *Service) planShares(ctx context.Context, p *recoveryPlan) error {
 	}
 	svc.noteGaps(ctx, p, known)
 	for _, s := range p.shares {
-		p.asOf = restore.Earliest(p.asOf, s.planned.AsOf)
+		p.checks = append(p.checks, s.planned.Checks...)
 	}
 	return p.arrange(table.Tasks)
 }
@@ -361,7 +361,7 @@ func (svc *Service) orderOf(
 		o = x.OrderOfTask(*s.task, req)
 	}
 	o.MakesFolders = true
-	o.OthersAsOf = p.asOf
+	o.Recovered = p.checks
 	o.RestoresFolders = !s.vacant // a reversion applies only whole snapshots
 	return o, nil
 }

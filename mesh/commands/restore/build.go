@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -266,9 +267,10 @@ func (a *Assembling) noteRestorations() error {
 			ID: one.Snapshot.ShareID(), Of: one.Snapshot.Share, Lineage: one.Snapshot.Lineage,
 			Forks: one.WithAddedFiles(model.ForksOfRestore(one.Snapshot, declined)), Promoted: a.Purpose != ForCopy, ClonedFrom: one.clonedFrom,
 		}
-		if !a.OthersAsOf.IsZero() {
+		i := slices.IndexFunc(a.Checks, func(c model.Check) bool { return c.Share == one.Snapshot.Share })
+		if i >= 0 && len(a.Recovered) > 0 {
 			restoration.RecoveredAt = a.Now()
-			restoration.AsOf = a.AsOf
+			restoration.AsOf = a.Checks[i].AsOf
 		}
 		if err := a.Catalog.In(a.Pool).NoteRestore(one.UUID, restoration); err != nil {
 			return err

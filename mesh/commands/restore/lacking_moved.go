@@ -19,36 +19,27 @@ import (
 // A file that moves into another subvolume looks deleted. If only its old subvolume was copied afterwards, no newest snapshot
 // has it. So the files that were deleted after the oldest restored state return too.
 
-// Earliest returns the earliest of the times that are not zero, or zero.
-func Earliest(times ...time.Time) (first time.Time) {
-	for _, t := range times {
-		if !t.IsZero() && (first.IsZero() || t.Before(first)) {
-			first = t
-		}
+// checksOf returns the value of Planned.Checks. After an attack it goes by the newest snapshots, which stay pinned.
+func (f *Finder) checksOf(c Choice) (checks []model.Check) {
+	subvolumes := c.Subvolumes()
+	if _, isAttacked := c.attacked["."]; isAttacked {
+		subvolumes = subvolumes[:1]
 	}
-	return first
-}
-
-// oldestState returns the value of Planned.AsOf. After an attack it goes by the newest snapshots, which stay pinned.
-func (f *Finder) oldestState(c Choice) (oldest time.Time) {
-	if newest, isAttacked := c.attacked["."]; isAttacked {
-		return f.lastCurrent(newest)
-	}
-	for _, part := range c.Subvolumes() {
-		if part.State != nesting.Found {
-			continue
-		}
+	for _, part := range seq.Filter(subvolumes, func(p nesting.Part) bool { return p.State == nesting.Found }) {
 		newest, isAttacked := c.attacked[part.Path]
 		if !isAttacked {
 			newest = part.Snapshot
 		}
 		asOf := f.lastCurrent(newest)
-		if outer, found := c.At(part.Outer); found && part.Exact && !asOf.IsZero() {
+		if asOf.IsZero() {
+			continue
+		}
+		if outer, found := c.At(part.Outer); found && part.Exact {
 			asOf = latest(asOf, outer.Snapshot.Taken)
 		}
-		oldest = Earliest(oldest, asOf)
+		checks = append(checks, model.Check{Share: part.Snapshot.Share, AsOf: asOf})
 	}
-	return oldest
+	return checks
 }
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
@@ -91,18 +82,22 @@ func (f *Finder) checkedInVault(replica *Shelf) (last time.Time) {
 
 // mixedSince returns the time after which the deletions up to s may have been moves, or zero if there can be none.
 func (o *Order) mixedSince(p Planned, s model.Snapshot) (time.Time, error) {
-	since := Earliest(p.AsOf, o.OthersAsOf)
-	if !o.OthersAsOf.IsZero() { // an earlier command may have recovered some shares
+	checks := slices.Concat(p.Checks, o.Recovered)
+	if len(o.Recovered) > 0 { // an earlier command may have recovered further shares
 		restorations, err := o.Catalog.In(o.Pool).Restorations()
 		if err != nil {
 			return time.Time{}, err
 		}
 		for _, other := range seq.Filter(restorations, func(r model.Restoration) bool { return r.RecoveredAt.After(s.Taken) }) {
-			since = Earliest(since, other.AsOf)
+			checks = append(checks, model.Check{Share: other.Of, AsOf: other.AsOf})
 		}
 	}
-	mayFollow := since.Before(s.Taken.Add(time.Second)) && !since.Equal(s.Taken) // its time is rounded down
-	if !mayFollow || since.Equal(o.Finder.lastCurrent(s)) {
+	checks = seq.Filter(checks, func(c model.Check) bool { return c.Share != s.Share })
+	if len(checks) == 0 {
+		return time.Time{}, nil
+	}
+	since := slices.MinFunc(checks, func(a, b model.Check) int { return a.AsOf.Compare(b.AsOf) }).AsOf
+	if mayFollow := since.Before(s.Taken.Add(time.Second)) && !since.Equal(s.Taken); !mayFollow { // its time is rounded down
 		return time.Time{}, nil
 	}
 	return since, nil

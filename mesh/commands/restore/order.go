@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -50,8 +49,7 @@ type Order struct {
 	HandedOver []model.Part          // parts that the chosen snapshot may not list
 	Keepers    map[btrfs.UUID]string // with shelves: by origin, the task that holds a fetched snapshot as its parent
 
-	// OthersAsOf is the oldest Planned.AsOf among the shares of a recovery. It is zero for any other order.
-	OthersAsOf time.Time
+	Recovered []model.Check // in a recovery: Planned.Checks of all its shares
 
 	MakesFolders     bool // the missing folders above the share are created
 	IsInPlannedShare bool // in a dry run, the share around it would exist by then

@@ -75,7 +75,7 @@ func (p *Plan) Add(other Plan) {
 // Planned is a choice with all that the owner should know about it.
 type Planned struct {
 	Choice
-	AsOf    time.Time // when all its subvolumes were last known to be current; zero if no file can have moved into any
+	Checks  []model.Check // when each subvolume into which files can have moved was last known to be current
 	Plan    Plan
 	Notices []finding.Notice
 }
@@ -127,7 +127,7 @@ func (o *Order) Describe(ctx context.Context, c Choice, used map[string]StoredCo
 		}
 		p.Plan.Parts = append(p.Plan.Parts, row)
 	}
-	p.AsOf = o.Finder.oldestState(c)
+	p.Checks = o.Finder.checksOf(c)
 	p.Plan.Space = []Space{space}
 	p.Plan.Gaps = SortGaps(p.Plan.Gaps)
 	return p, nil
