@@ -49,6 +49,9 @@ type Order struct {
 	HandedOver []model.Part          // parts that the chosen snapshot may not list
 	Keepers    map[btrfs.UUID]string // with shelves: by origin, the task that holds a fetched snapshot as its parent
 
+	Recovered []model.Check // in a recovery: Planned.Checks of all its shares
+
+	MakesFolders     bool // the missing folders above the share are created
 	IsInPlannedShare bool // in a dry run, the share around it would exist by then
 	RestoresFolders  bool // a part that was never copied returns as the folder that it was before
 }

@@ -3,6 +3,7 @@ package revert
 import (
 	"context"
 	"fmt"
+	"os"
 	"path"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"btrmesh/mesh/commands/restore"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/shares"
 )
 
@@ -48,7 +50,6 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		filled = append(filled, restore.Placed{Path: step.Path, Snapshot: step.Snapshot, MadeFrom: step.To})
 	}
 	p.Notices = append(p.Notices, o.ContinueReplicas(ctx, filled)...)
-	p.Notices = append(p.Notices, o.PinMovedFiles(ctx, chosen.Notices)...)
 	p.Notices = append(p.Notices, o.PinAttacked(ctx, chosen.Choice)...)
 	if err := p.checkStillVacant(ctx); err != nil {
 		return restore.Built{}, err
@@ -67,8 +68,12 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		}
 		filled[i].UUID = live.UUID
 	}
+	added, err := svc.addLacking(ctx, o, chosen, filled)
+	if err != nil {
+		return restore.Built{}, err
+	}
 	chosen.Plan = p.inPlace()
-	chosen.Notices = slices.Concat(p.Notices, begun.Notices())
+	chosen.Notices = slices.Concat(p.Notices, begun.Notices(), added)
 	hadFiles := func(saved btrfs.Snapshot) bool {
 		empty, err := IsEmpty(ctx, o.Pool, btrfs.Share{UUID: saved.UUID})
 		return err != nil || !empty
@@ -79,6 +84,41 @@ func (svc *Service) Fill(ctx context.Context, o *restore.Order) (restore.Built, 
 		}))
 	}
 	return restore.Built{Planned: chosen, Placed: filled}, nil
+}
+
+// addLacking completes the filled subvolumes, and records the snapshots whose files they have got.
+func (svc *Service) addLacking(ctx context.Context, o *restore.Order, chosen restore.Planned, filled []restore.Placed) ([]finding.Notice, error) {
+	notices := o.AddLacking(ctx, chosen, filled, func(at string) (*os.File, error) {
+		return o.Pool.OpenUUID(filled[slices.IndexFunc(filled, func(one restore.Placed) bool { return one.Path == at })].UUID)
+	})
+	if !slices.ContainsFunc(chosen.Notices, finding.Is[finding.IgnoredFilesAdded]) {
+		return notices, nil
+	}
+	return notices, noteAddedFiles(svc.Catalog.In(o.Pool), filled)
+}
+
+// noteAddedFiles updates the forks in the finished reversion of filled, and in the records of the parts that it has created.
+func noteAddedFiles(pool *catalog.Pool, filled []restore.Placed) error {
+	reversions, err := pool.Reversions()
+	if err != nil {
+		return err
+	}
+	r, _ := reversions.Of(filled[0].UUID)
+	r.Parts = slices.Clone(r.Parts)
+	for _, one := range filled {
+		if i := slices.IndexFunc(r.Parts, func(part model.RevertedPart) bool { return part.Path == one.Path }); i >= 0 {
+			r.Parts[i].Forks = one.WithAddedFiles(r.Parts[i].Forks)
+		}
+		restoration, isCreated, err := pool.Restoration(btrfs.Share{UUID: one.UUID})
+		if err == nil && isCreated {
+			restoration.Forks = one.WithAddedFiles(restoration.Forks)
+			err = pool.NoteRestore(one.UUID, restoration)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return pool.NoteReversion(r)
 }
 
 // checkStillVacant fails if clients have saved files during the transfer, because the reversion would remove them.

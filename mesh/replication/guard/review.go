@@ -215,8 +215,11 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if err != nil {
 		return err
 	}
-	isSlowAttack := r.isSlowAttackOnSource(c)
-	if seen.isEvidence || isSlowAttack {
+	told, err := r.followSource(c)
+	if err != nil {
+		return err
+	}
+	if seen.isEvidence || told.needsAlarm {
 		if baselines, err = r.measureExactly(ctx, c, baselines, t); err != nil {
 			return err
 		}
@@ -226,8 +229,8 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	if err != nil {
 		return err
 	}
-	if isSlowAttack && !v.isMassChange() {
-		v = verdict{pins: alarmPins(baselines, r.Now()), isAttack: true}
+	if told.needsAlarm {
+		v = told.addTo(v, baselines, r.Now())
 	}
 	if !v.isMassChange() {
 		return r.watch(baselines)
@@ -249,13 +252,6 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		}
 	}
 	return nil
-}
-
-// isSlowAttackOnSource reports whether a vault has just received an attack whose start its source may no longer have. The vault
-// cannot find the evidence itself, but its baselines reach further back.
-func (r review) isSlowAttackOnSource(c comparison) bool {
-	previous := c.earlier[len(c.earlier)-1]
-	return model.IsVault(r.pool.Name) && !r.rules.Off && r.Inventory.HasSlowAttackIn(previous.Point(), c.snap.Point())
 }
 
 // measureExactly does for all baselines what measure does only for those that reach the threshold.
