@@ -3,6 +3,7 @@
 package failover
 
 import (
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -277,7 +278,8 @@ func TestRockstor_LaterFailovers(t *testing.T) {
 	pasteCommands(b, "sudo umount", b.Must("failover", "photos", "--yes"))
 	wantServed(b, "photos", "photos 2")
 
-	returnAndHandOver("3", "btrfs subvolume create /mnt2/main/photos")
+	const freezeLikePrevious = "btrfs property set -ts /mnt2/tank/%[1]s ro true && btrfs subvolume create /mnt2/main/%[1]s"
+	returnAndHandOver("3", fmt.Sprintf(freezeLikePrevious, "photos"))
 	_, refusal, _ := b.Run("failover", "photos", "--yes")
 	pasteCommands(b, "sudo mv", refusal)
 	b.Must("failover", "photos", "--yes")
@@ -285,7 +287,7 @@ func TestRockstor_LaterFailovers(t *testing.T) {
 	wantServed(b, "photos-2", "photos 3")
 
 	b.Must("handover", "--all", "--to", "nas-a")
-	inShell(b, "btrfs subvolume create /mnt2/main/photos-2")
+	inShell(b, fmt.Sprintf(freezeLikePrevious, "photos-2"))
 	_, refusal, _ = b.Run("handover", "--undo")
 	pasteCommands(b, "sudo mv", refusal)
 	b.Must("handover", "--undo")

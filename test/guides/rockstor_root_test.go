@@ -115,7 +115,8 @@ func TestRockstor_MoveAndReturn(t *testing.T) {
 	r.Write(b, "second")
 
 	b.Proceeds("stays writable", "handover", "--all", "--to", "nas-a")
-	wantListing(b, "@home photos", "")
+	wantListing(b, "@home photos", "photos/raw")
+	b.InPool("! touch photos/raw/new")
 
 	wantRockstorWarning(a, "", "failback", "--all", "--from", "nas-b")
 	a.Must("failback", "--all", "--from", "nas-b", "--yes")
