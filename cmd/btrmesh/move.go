@@ -186,8 +186,6 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 			return s.raw(a.Raw)
 		case !last.EndedAt.IsZero():
 			return nil
-		case len(last.Warnings) > 0:
-			return errors.Join(bar.clear(), s.warnOnce(last.Warnings.Strings()))
 		case isWaiting && !s.err.terminal:
 			return bar.announce(last.Step)
 		case last.DoneBytes == 0:

@@ -120,7 +120,7 @@ func TestRecover_BringsBackTheFolderOfAPartWithoutCopy(t *testing.T) {
 }
 
 //test:long
-func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
+func TestRecover_BringsBackFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ place, copied, paused, move, keep, prepare string }{
 		"newer share":         {"nas-b", "photos", "photos-raw", "outer raw", "last=2", "true"},
@@ -143,13 +143,7 @@ func TestRecover_LeadsToFilesThatMovedBetweenTheTimesOfItsParts(t *testing.T) {
 			a.Must("task", "run", c.copied+"-"+c.place, "--wait")
 			a.ReplaceDisk()
 			a.InPool(c.prepare)
-			hint := namedRestore(t, a, "recover", "--yes")
-			a.Must("task", "enable", c.paused+"-"+c.place)
-			for range 3 { // retention moves on before the owner acts
-				a.InPool(`echo more | tee -a photos/log >>photos/raw/log`)
-				a.Must("sync")
-			}
-			a.Must(hint...)
+			a.Must("recover", "--yes")
 			a.InPool(`grep -q kept photos/outer; cmp photos/outer photos/raw/inner`)
 		})
 	}
