@@ -86,3 +86,18 @@ func TestRecover_ReturnsNoFileThatWasDeletedBeforeAllSharesWereCopied(t *testing
 	a.Must("recover", "--yes")
 	a.InPool("test -e inbox/kept -a ! -e inbox/old -a ! -e inbox/taxes -a ! -e inbox/part/kept")
 }
+
+//test:full
+func TestRecover_ReturnsNoFolderInThePlaceOfAShare(t *testing.T) {
+	t.Parallel()
+	a, _ := newGapLab(t, "btrfs subvolume create archive; mkdir vms; echo 1 | tee note vms/disk archive/kept")
+	a.Must("task", "disable", "archive-nas-b")
+	a.Must("share", "convert", a.Pool.Path()+"/vms")
+	a.InPool("mv note archive; echo 1 >other; echo 2 >vms/disk")
+	a.Run("sync") // it reports the disabled task
+	a.ReplaceDisk()
+	a.Must("recover", "--yes")
+	a.InPool("btrfs subvolume show vms")
+	a.WantInPool("vms/disk", "2")
+	a.WantInPool("note", "1")
+}

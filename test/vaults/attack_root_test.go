@@ -47,8 +47,11 @@ func TestRecover_FromAVaultAloneAfterAnAttack(t *testing.T) {
 //test:full
 func TestRestore_FromADiskAfterAnAttack(t *testing.T) {
 	t.Parallel()
-	l := lab.NewMesh(t, 2)
-	a, b := l.Nodes[0], l.Nodes[1]
+	l := lab.New(t, "nas-a", "nas-b", "nas-c")
+	a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
+	a.Start()
+	b.Start()
+	lab.Pair(a, b)
 	a.InPool("btrfs subvolume create docs; " + writeLetters)
 	a.Must("protect", "--to", b.Name, "--every", "1h", "--yes")
 	a.Must("sync")
@@ -58,4 +61,10 @@ func TestRestore_FromADiskAfterAnAttack(t *testing.T) {
 	b.Kill(syscall.SIGTERM)
 	a.Must("restore", "docs", "--from", b.Pool.Path(), "--as", a.Pool.Path()+"/read")
 	a.InPool("share=read; " + readLetters)
+
+	a.Kill(syscall.SIGKILL)
+	c.Start()
+	spare := ignoring{Appliance: c}
+	spare.wantSays(spare.output("recover", "--from", b.Pool.Path(), "--yes"), "last readable state")
+	c.InPool("share=docs; " + readLetters)
 }

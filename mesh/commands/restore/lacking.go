@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/browse"
@@ -132,8 +133,13 @@ func eachEntry(page func(after string) (fileapi.FileList, error), visit func(nam
 	}
 }
 
-// partPaths returns the places that nested subvolumes have in any of some snapshots. Their files are not those of the share.
-func partPaths(snapshots ...model.Snapshot) (paths []string) {
+// partPaths returns the places that other subvolumes have in any of some snapshots. Files there would be in their way.
+func (r refill) partPaths(snapshots ...model.Snapshot) (paths []string) {
+	if r.name == btrfs.TopName { // its records do not list the shares
+		for _, at := range r.Finder.Shelves {
+			paths = append(paths, at.ShareName())
+		}
+	}
 	for _, s := range snapshots {
 		paths = append(paths, s.Provenance.PartPaths()...)
 	}

@@ -84,7 +84,7 @@ func (r refill) addIgnoredFrom(ctx context.Context, donor StoredCopy, filters []
 	defer release()
 	isDonor := func(s browse.Snapshot) bool { return s.Origin == donor.Origin }
 	stored := r.browser(d.Locations, isDonor, false)
-	parts := partPaths(donor.Snapshot, r.part.Snapshot)
+	parts := r.partPaths(donor.Snapshot, r.part.Snapshot)
 	var paths []string
 	var last string // stands for its contents
 	err = eachEntry(func(after string) (fileapi.FileList, error) {

@@ -124,7 +124,7 @@ func (r refill) addDeleted(ctx context.Context, since time.Time) ([]string, erro
 	}
 	locations, release := r.locationsOf(ctx, chosen.Share)
 	defer release()
-	paths, err := r.listDeleted(ctx, r.browser(locations, selects, false), since, partPaths(history...))
+	paths, err := r.listDeleted(ctx, r.browser(locations, selects, false), since, r.partPaths(history...))
 	if err != nil {
 		return nil, err
 	}
