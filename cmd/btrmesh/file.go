@@ -126,7 +126,7 @@ func runFileList(s *session) error {
 	}
 	titles, none := []string{"NAME", ">SIZE", "MODIFIED"}, "The directory is empty."
 	if req.Deleted {
-		titles, none = append(titles, "SNAPSHOT"), "No deleted entries."
+		titles, none = append(titles, "SNAPSHOT"), "No deleted entries directly in this folder. Without a folder, all shares are searched."
 	}
 	var notes []string
 	if at := a.Value.At; at != nil {

@@ -70,6 +70,9 @@ func (s *session) restoreFile(req fileapi.RestoreFile, fromDisk diskHandler[file
 	progress := restoreProgress{session: s}
 	err := followOrRead(s, control.RouteFileRestore, fromDisk, req, progress.update)
 	switch err, result := cmp.Or(err, progress.clear()), progress.last.Value; {
+	case err != nil && result.CanUndo && result.MissingOnly && !s.json: // the error has the warnings
+		lines := append([]string{say.FileRestored(result) + ":"}, pathLines("  ", result.Missing, result.MissingPaths)...)
+		return cmp.Or(s.block(append(lines, detail("undo", say.UndoRestore(result).String()))...), err)
 	case err != nil:
 		return err
 	case !result.Done && !progress.last.DryRun:

@@ -1,12 +1,15 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
+	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
 	"btrmesh/internal/seq"
@@ -25,17 +28,29 @@ func (b *Browser) RecentDeletions(ctx context.Context, req fileapi.ListDeletions
 	return b.askShares(ctx, b.distinctShares(), shareQuestion{ask: b.askForDeletions(limit), newestFirst: newestDeletions}, send)
 }
 
-// RecentDeletionsIn is like RecentDeletions for one share. It returns only the last answer, and has no page size.
-func (b *Browser) RecentDeletionsIn(ctx context.Context, share string) (last fileapi.FoundFiles, _ error) {
+// RecentDeletionsIn is like RecentDeletions for one share with its live parts. It returns one answer, and has no page size.
+func (b *Browser) RecentDeletionsIn(ctx context.Context, share string) (all fileapi.FoundFiles, _ error) {
 	places, err := b.resolve(share, "")
 	if err != nil {
-		return last, err
+		return all, err
 	}
-	err = b.askShares(ctx, []Share{places[0].share}, shareQuestion{ask: b.askForDeletions(maxMovedPaths)}, func(found fileapi.FoundFiles) error {
-		last = found
+	outer := places[0].share
+	all.Share = shell.EscapePath(outer.Name)
+	shares := seq.Filter(b.Shares, func(s Share) bool { return s.Dir != "" && strings.HasPrefix(s.Addresses[0], outer.Addresses[0]+"/") })
+	err = b.askShares(ctx, append(shares, outer), shareQuestion{ask: b.askForDeletions(maxMovedPaths)}, func(found fileapi.FoundFiles) error {
+		if found.Partial {
+			return nil
+		}
+		at, _ := filetree.Rel(shell.EscapePath(outer.Addresses[0]), found.Address)
+		for _, e := range found.Entries {
+			e.Path = path.Join(at, e.Path)
+			all.Entries = append(all.Entries, e)
+		}
+		all.More = all.More || found.More
+		all.Problem = cmp.Or(all.Problem, found.Problem)
 		return nil
 	})
-	return last, err
+	return all, err
 }
 
 // askForDeletions returns the question for at most limit deleted paths, and as many moved ones.

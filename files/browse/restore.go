@@ -148,7 +148,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 		return r.shortfall("would be")
 	}
 	if err := r.shortfall("was"); err != nil {
-		return r.withUndo(err)
+		return cmp.Or(send(r.status), r.withUndo(err))
 	}
 	r.status.Done = true
 	return send(r.status)

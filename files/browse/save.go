@@ -121,11 +121,8 @@ func (h *history) isSaved(s *snapshot) bool {
 	return h.browser.Saved != nil && h.browser.Saved(s.origin)
 }
 
-// withUndo adds the way back to the error of a restore that may have written something.
+// withUndo adds the way back to the error of a restore that may have overwritten something.
 func (r *restoring) withUndo(err error) error {
-	if r.status.CanUndo && r.status.MissingOnly {
-		return problem.AsError(err).Fact("%s removes the restored files again", phrase.Option("--undo", "an undo"))
-	}
 	if r.status.SavedSnapshot == "" {
 		return err
 	}

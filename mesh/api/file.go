@@ -45,7 +45,7 @@ func (a *API) RecentDeletions(ctx context.Context, req fileapi.ListDeletions, se
 	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.RecentDeletions(ctx, req, send) })
 }
 
-// RecentDeletionsIn returns all recent deletions of one share.
+// RecentDeletionsIn returns all recent deletions of one share and its parts.
 func (a *API) RecentDeletionsIn(ctx context.Context, share string) (found fileapi.FoundFiles, err error) {
 	err = a.svc.Files.Browse(ctx, func(b *browse.Browser) (err error) {
 		found, err = b.RecentDeletionsIn(ctx, share)

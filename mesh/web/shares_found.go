@@ -43,7 +43,7 @@ type deletedShare struct {
 	LastSeen time.Time // its last restore point
 }
 
-// shareTotal counts the recent deletions of a live share.
+// shareTotal counts the recent deletions of a live share and its parts.
 type shareTotal struct {
 	location
 	Label string
@@ -121,8 +121,14 @@ func (p *foundPage) add(answer fileapi.FoundFiles) []foundFolder {
 	}
 	folders := foldersOf(share, answer, entries)
 	total := shareTotal{location: share, Label: answer.Share}
-	for _, count := range answer.DeletedIn {
-		total.Count += count
+	for _, other := range p.answers {
+		isLivePart := other.LiveDir != "" && strings.HasPrefix(other.Address, answer.Address+"/")
+		if !isLivePart && other.Address != answer.Address {
+			continue
+		}
+		for _, count := range other.DeletedIn {
+			total.Count += count
+		}
 	}
 	hasCard := slices.ContainsFunc(folders, func(f foundFolder) bool { return !f.isSmall() && f.Deleted == total.Count })
 	if answer.LiveDir != "" && total.Count > 1 && !hasCard {

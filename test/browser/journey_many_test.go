@@ -33,6 +33,9 @@ func TestJourney_GetManyFilesBack(t *testing.T) {
 			a.write(t, share+"/"+name, content)
 		}
 	}
+	a.share(t, "photos/raw")
+	singles["raw/negative"] = "n"
+	a.write(t, "photos/raw/negative", "n")
 	a.protectAll(t)
 	remove := func(share string) {
 		for name := range shares[share] {
@@ -68,8 +71,8 @@ func TestJourney_GetManyFilesBack(t *testing.T) {
 		t.Errorf("the result names %d files", lines)
 	}
 	wantBack("office")
-	owner.submit("Restore all 5 in photos")
-	owner.waitForText("Restored 5 of 5 items")
+	owner.submit("Restore all 6 in photos")
+	owner.waitForText("Restored 6 of 6 items")
 	wantBack("photos")
 	owner.click("Restore the share music")
 	owner.submit("Restore")

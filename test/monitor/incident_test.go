@@ -69,6 +69,28 @@ func TestIncident_DiskIsUnplugged(t *testing.T) {
 	}
 }
 
+//test:full
+func TestIncident_IsAcknowledgedWhileTheAlarmedDiskIsAway(t *testing.T) {
+	meshtest.WithDisks(t, meshtest.DiskSetup{Found: true}, func(r *meshtest.Rotation) {
+		a := r.A
+		for _, version := range []string{"good", "encrypted"} {
+			a.Write("photos", meshtest.NumberedFiles(0, 20, version))
+			trySync(a)
+			time.Sleep(time.Minute)
+		}
+		r.Usb1.Unmount(fs.ErrNotExist)
+		time.Sleep(time.Minute)
+		wantAlarms(a, 1)
+		acknowledge(a, "photos")
+		wantAlarms(a, 0)
+
+		r.PlugIn(r.Usb1)
+		wantAlarms(a, 0)
+		time.Sleep(10 * time.Minute)
+		acknowledge(a) // the disk has no alarm left
+	})
+}
+
 func TestIncident_SlowAttackWhilePeerIsOff(t *testing.T) {
 	meshtest.WithGuardedShare(t, func(a, b *meshtest.Member, _ string) {
 		time.Sleep(time.Minute)

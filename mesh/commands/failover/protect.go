@@ -36,8 +36,16 @@ func (t *takingOver) protectAll(ctx context.Context, replicas []inventory.Replic
 		return
 	}
 	t.progress.Step("sending the first changes to %s", t.req.Source.Name)
-	if err := t.Tasks.CatchUp(ctx, started); err != nil {
-		t.result.Notices = append(t.result.Notices, t.explainFirstRun(err, started))
+	err := t.Tasks.CatchUp(ctx, started)
+	if err == nil {
+		return
+	}
+	notice := t.explainFirstRun(err, started)
+	t.result.Notices = append(t.result.Notices, notice)
+	if _, isRefused := notice.Finding.(finding.ReturnNotGranted); isRefused {
+		for i, change := range t.result.Shares {
+			t.result.Shares[i].Targets = seq.Filter(change.Targets, func(name string) bool { return name != t.req.Source.Name })
+		}
 	}
 }
 

@@ -79,7 +79,22 @@ func (t Task) hasReplaced(earlier, later btrfs.UUID) bool {
 // IsAcknowledged reports whether the owner has already acknowledged, on this appliance, the mass change for which a place
 // raised an alarm about one of its shares.
 func (svc *Service) IsAcknowledged(a model.Alarm) bool {
-	return slices.ContainsFunc(svc.ReportOf(svc.Me).Tasks, func(t Task) bool { return slices.ContainsFunc(t.Acknowledged, a.Repeats) })
+	return svc.ReportOf(svc.Me).hasAcknowledged(a)
+}
+
+func (r Report) hasAcknowledged(a model.Alarm) bool {
+	return slices.ContainsFunc(r.Tasks, func(t Task) bool { return slices.ContainsFunc(t.Acknowledged, a.Repeats) })
+}
+
+// dropAcknowledged removes such alarms from the disks and vaults that keep the shares of the reporting appliance. One that was away at
+// the time still has them, until the guard catches up.
+func (r *Report) dropAcknowledged(me certs.ID) {
+	for i, c := range r.Copies {
+		if c.ID.Source == me && len(c.Alarms) > 0 {
+			r.Copies[i].Alarms = seq.Filter(c.Alarms, func(a model.Alarm) bool { return a.Kind != model.MassChange || !r.hasAcknowledged(a) })
+			r.Copies[i].MassChange = firstMassChange(r.Copies[i].Alarms)
+		}
+	}
 }
 
 // AttacksOn returns the alarms for which this appliance has found evidence in the snapshots of one of its subvolumes.

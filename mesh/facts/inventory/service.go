@@ -261,6 +261,9 @@ func (svc *Service) record(id certs.ID, report Report, asked stamp) Report {
 	}
 	previous := svc.reports[id]
 	report.carryOver(previous, func(r Route) bool { return svc.reports[r.Source].writes(r) })
+	if id == svc.Me {
+		report.dropAcknowledged(id)
+	}
 	overtaken := previous.At.After(report.At) && !previous.At.After(svc.Now())
 	if !overtaken {
 		svc.fetchedAt[id] = asked

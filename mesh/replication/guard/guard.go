@@ -223,7 +223,7 @@ func (svc *Service) lastOutcome(id inventory.ReplicaID) outcome {
 func (svc *Service) Failure(id inventory.ReplicaID) error { return svc.lastOutcome(id).err }
 
 // CatchUp repeats the reviews that failed or that a crash interrupted. The source may never run again.
-// It also ends the alarms of source snapshots that the owner has acknowledged in another place.
+// It also ends the alarms of source snapshots that the owner has acknowledged in another place, and the reverse.
 func (svc *Service) CatchUp(ctx context.Context) error {
 	replicas, err := svc.Inventory.List(ctx) // an unread pool has its own warning
 	if err != nil {
@@ -231,6 +231,7 @@ func (svc *Service) CatchUp(ctx context.Context) error {
 	}
 	failures := []error{svc.endSettled(ctx)}
 	for _, r := range replicas.Items {
+		failures = append(failures, svc.endAcknowledged(ctx, r))
 		last := svc.lastOutcome(r.ID)
 		reviewed := last.err == nil && last.newest == r.Newest().UUID
 		if reviewed || !r.Newest().Guarded || !r.Pool.Usable(true) {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/ignore"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state/task"
 )
@@ -118,6 +119,29 @@ func (svc *Service) endSettled(ctx context.Context) error {
 		err = svc.Catalog.In(pool).Settle(ctx, t.Settled)
 		leave()
 		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endAcknowledged ends the alarms that the owner has acknowledged on the source while its own disk or vault was away.
+func (svc *Service) endAcknowledged(ctx context.Context, r inventory.Replica) error {
+	answered := seq.Filter(r.Alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange && svc.Inventory.IsAcknowledged(a) })
+	if r.ID.Source != svc.Inventory.Me || len(answered) == 0 || !r.Pool.Usable(true) {
+		return nil
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	defer svc.Inventory.Expire()
+	for _, s := range r.History() {
+		if !slices.ContainsFunc(answered, func(a model.Alarm) bool { return a.Snapshot == s.Name }) {
+			continue
+		}
+		if err := svc.Catalog.In(pool).Acknowledge(s, model.MassChange); err != nil {
 			return err
 		}
 	}
