@@ -38,16 +38,17 @@ type Share struct {
 	// RockstorReplica means that Rockstor's own replication receives into the share. Only [Pool.Shares] sets this.
 	RockstorReplica bool
 
-	forgottenIfReadOnly bool // Rockstor would drop it, with its exports
+	// ForgottenIfReadOnly means that Rockstor would then drop the share, with its exports.
+	ForgottenIfReadOnly bool
 }
 
 // StaysWritable reports whether [Pool.Freeze] leaves s writable. The top holds .btrmesh, and Rockstor forgets the exports of a
 // read-only share that was made from a snapshot.
-func (s Share) StaysWritable() bool { return s.Top || (s.forgottenIfReadOnly && !s.ReadOnly) }
+func (s Share) StaysWritable() bool { return s.Top || (s.ForgottenIfReadOnly && !s.ReadOnly) }
 
 // AsArchive returns s for a Freeze that the owner wants whatever Rockstor does.
 func (s Share) AsArchive() Share {
-	s.forgottenIfReadOnly = false
+	s.ForgottenIfReadOnly = false
 	return s
 }
 
@@ -115,7 +116,7 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 	top, topErr := p.listedTop(ctx)
 	shares = append(shares, top...)
 	for i, s := range shares {
-		shares[i].forgottenIfReadOnly = p.isForgottenIfReadOnly(s)
+		shares[i].ForgottenIfReadOnly = p.isForgottenIfReadOnly(s)
 	}
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
 	return shares, errors.Join(pathErr, usedErr, elseErr, topErr, p.markSystem(f, shares), p.markRockstorReplicas(f, shares))
@@ -241,7 +242,7 @@ func (p *Pool) ShareAt(ctx context.Context, dir *os.File) (Share, error) {
 	}
 	s := shareOf(info, name, used)
 	s.Path, s.Elsewhere = path.Join(p.path, name), elsewhere
-	s.forgottenIfReadOnly = p.isForgottenIfReadOnly(s)
+	s.ForgottenIfReadOnly = p.isForgottenIfReadOnly(s)
 	s.Nested, err = nested(ctx, p.dir, fstree.Location{Tree: info.ID})
 	return s, err
 }

@@ -18,10 +18,13 @@ func (h *history) withoutAttacked(all []sighting) (rest []sighting, warnings []p
 		return all, nil
 	}
 	if newest := all[0]; newest.Entry.IsDir() || newest.Entry.Metadata != all[i].Entry.Metadata {
-		warnings = append(warnings, phrase.Sprintf("passed over the versions from after a possible attack; for the newest, %s",
-			useSnapshot("use", newest.snapshot.name)))
+		warnings = append(warnings, passedOverAttack(newest.snapshot))
 	}
 	return all[i:], warnings
+}
+
+func passedOverAttack(newest *snapshot) phrase.Text {
+	return phrase.Sprintf("passed over the versions from after a possible attack; for the newest, %s", useSnapshot("use", newest.name))
 }
 
 // mayFollow reports whether a restore of the snapshot that a user's text has selected may bring versions from after another one.

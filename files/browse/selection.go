@@ -98,7 +98,14 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		if p.State != nesting.Found {
 			continue
 		}
-		copies := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(p.own[0]))
+		chosen := p.own[0]
+		if readable := p.history.named(p.history.share.BeforeAttack); at == "" && readable != nil && p.history.followsAttack(chosen) {
+			t.warnings = append(t.warnings, passedOverAttack(chosen))
+			chosen = readable
+			p.Snapshot = readable.record
+			p.Exact = false
+		}
+		copies := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(chosen))
 		if len(copies) == 0 {
 			return tree{}, fail.NoReadableCopy(p.history.subject(), p.history.gaps())
 		}

@@ -45,6 +45,21 @@ func TestRecover_FromAVaultAloneAfterAnAttack(t *testing.T) {
 }
 
 //test:full
+func TestRestore_FolderWhosePartAloneWasAttacked(t *testing.T) {
+	t.Parallel()
+	a := lab.NewMesh(t, 2).Nodes[0]
+	a.InPool("btrfs subvolume create home; btrfs subvolume create home/docs; cd home; " + writeLetters)
+	a.Must("protect", "--to", "nas-b", "--every", "1h", "--yes")
+	a.Must("sync")
+	a.InPool("cd home; echo work >late; " + encryptLetters)
+	a.Run("sync") // it reports the alarm
+	a.AwaitWarning("guard.mass_change")
+	a.Must("restore", "home", "--to", a.Pool.Path()+"/read")
+	a.InPool("share=read/docs; " + readLetters)
+	a.WantInPool("read/late", "work")
+}
+
+//test:full
 func TestRestore_FromADiskAfterAnAttack(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b", "nas-c")
