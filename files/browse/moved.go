@@ -54,7 +54,9 @@ func (h *history) destinationsOf(ctx context.Context, present *snapshot, missing
 		return nil, err
 	}
 	destinations := h.presentNames(ctx, present, files, arrived)
-	deleted := seq.Filter(files, func(s sighting) bool { return destinations[s.Entry.Path] == "" })
+	isDeleted := func(s sighting) bool { return destinations[s.Entry.Path] == "" }
+	maps.Copy(destinations, h.restoredNames(seq.Filter(files, isDeleted), arrived))
+	deleted := seq.Filter(files, isDeleted)
 	outsideBins := seq.Filter(deleted, func(s sighting) bool { return !recyclebin.Contains(s.Entry.Path) })
 	elsewhere, err := h.deletedElsewhere(ctx, present, deleted)
 	if err != nil {

@@ -216,3 +216,29 @@ func TestDownloadZip_LeavesOutMovedFilesUnlessAllHaveMoved(t *testing.T) {
 		t.Errorf("the renamed folder has %s", got)
 	}
 }
+
+func TestRestore_FileThatMovedAfterItsRestoreStaysSingle(t *testing.T) {
+	for script, want := range map[string]string{
+		"mv inbox/y kept":                  "inbox/y>kept/y",
+		"mv album kept/Italy":              "album>kept/Italy",
+		"mv inbox/y kept; echo 1 >>kept/y": "inbox/y",
+		"cp -a inbox/y kept; rm inbox/y":   "inbox/y",
+		"rm inbox/twin":                    "inbox/twin",
+	} {
+		t.Run(script, func(t *testing.T) {
+			l := newScopeLab(t)
+			l.shell(l.share, movedFiles+"; ln x twin")
+			l.replicate(l.source, l.target)
+			l.shell(l.share, "rm -r album inbox")
+			l.restoreAsJob(true, fileapi.RestoreFile{Path: "photos"})
+			l.shell(l.share, script)
+			for _, when := range []string{"before", "after"} {
+				if got := l.fatesIn(0); got != want {
+					t.Errorf("%s the next snapshot: got %s, want %s", when, got, want)
+				}
+				l.replicate(l.source, l.target)
+			}
+			l.wantNoContentLost()
+		})
+	}
+}

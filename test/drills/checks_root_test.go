@@ -103,7 +103,7 @@ func (d *drill) protectedShares() []liveShare {
 
 func (d *drill) checkSafeIsTrue(safe []liveShare, restored map[*place][]tree) {
 	for _, share := range safe {
-		hasCopy := func(p *place) bool { return p.disk != share.host.tank && d.expectedIn(p, share).isAmong(restored[p]) }
+		hasCopy := func(p *place) bool { return p.disk != share.host.tank && d.isRestoredBy(p, share, restored[p]) }
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(restored)), hasCopy) {
 			d.fail(safeIsTrue, "%s calls %s safe, but no other disk restores its files", share.host.name, share.name)
 		}
@@ -113,7 +113,7 @@ func (d *drill) checkSafeIsTrue(safe []liveShare, restored map[*place][]tree) {
 func (d *drill) checkEveryPlaceIsCurrent(protected []liveShare, restored map[*place][]tree) {
 	for _, p := range d.places {
 		for _, share := range protected {
-			if !d.expectedIn(p, share).isAmong(restored[p]) {
+			if !d.isRestoredBy(p, share, restored[p]) {
 				d.fail(hintsLeadHome, "no warning is left, but %s does not restore the current %s after %s", p, share.name, d.lastSync)
 			}
 		}

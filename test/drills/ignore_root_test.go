@@ -5,6 +5,7 @@ package drills
 import (
 	"maps"
 	"path"
+	"slices"
 )
 
 // ignoreFiles follows docs/schedules.md. The pattern matches a fifth of the good files, old and new, in every subvolume.
@@ -13,14 +14,25 @@ func (d *drill) ignoreFiles() {
 	d.do(d.live, "policy", "edit", firstVault, "--ignore", d.ignored)
 }
 
-// expectedIn returns a share without the files that the owner has chosen to leave out of a place.
-func (d *drill) expectedIn(p *place, share liveShare) liveShare {
+// isRestoredBy reports whether a share is among the trees from a place. Those may lack the files that the owner has chosen to leave
+// out there, and may have such files from earlier snapshots.
+func (d *drill) isRestoredBy(p *place, share liveShare, restored []tree) bool {
 	if p.kind != usbVault || d.ignored == "" {
-		return share
+		return share.isAmong(restored)
 	}
-	share.files = maps.Clone(share.files)
-	maps.DeleteFunc(share.files, func(name, _ string) bool { return d.isIgnored(name) })
-	return share
+	return slices.ContainsFunc(restored, func(t tree) bool {
+		return maps.Equal(d.withoutIgnored(t, share.files), d.withoutIgnored(share.files, t))
+	})
+}
+
+// withoutIgnored returns t without the ignored files that the other tree lacks.
+func (d *drill) withoutIgnored(t, other tree) tree {
+	t = maps.Clone(t)
+	maps.DeleteFunc(t, func(name, _ string) bool {
+		_, isInBoth := other[name]
+		return !isInBoth && d.isIgnored(name)
+	})
+	return t
 }
 
 func (d *drill) isIgnored(name string) bool {

@@ -162,12 +162,12 @@ func TestRestore_UndoIncludesARecoveredPartWithDisabledTasks(t *testing.T) {
 	a.Must("recover", "--yes")
 	a.InPool(`rm photos/outer photos/raw/inner; cp -a photos before`)
 	stdout, stderr, _ := a.Run("restore", "photos", "--at", snapshot, "--yes")
-	undo := regexp.MustCompile(`rollback photos --to \S+`).FindString(stdout + stderr)
+	undo := regexp.MustCompile(`restore \S+ --undo`).FindString(stdout + stderr)
 	if undo == "" {
 		t.Fatalf("the restore names no undo:\n%s%s", stdout, stderr)
 	}
 	a.InPool(`cmp photos/outer photos/raw/inner`)
-	a.Must(strings.Fields(undo + " --yes")...)
+	a.Must(strings.Fields(undo)...)
 	a.InPool(`diff -r before photos`)
 }
 

@@ -65,7 +65,7 @@ func TestFolder_RestoresKeepApplicationsIntact(t *testing.T) {
 	done := f.A.Must("restore", "photos/app")
 	wantApp(f, 1500, "one two three")
 	f.Shell("test -e app/obsolete; printf work >outside")
-	paste(f, regexp.MustCompile(`sudo btrmesh rollback [^#\n]*`).FindString(done)+" --yes")
+	paste(f, done)
 	f.Shell("test ! -e app/obsolete")
 	f.WantText("outside", "work")
 
