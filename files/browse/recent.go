@@ -6,7 +6,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs/filetree"
@@ -36,7 +35,10 @@ func (b *Browser) RecentDeletionsIn(ctx context.Context, share string) (all file
 	}
 	outer := places[0].share
 	all.Share = shell.EscapePath(outer.Name)
-	shares := seq.Filter(b.Shares, func(s Share) bool { return s.Dir != "" && strings.HasPrefix(s.Addresses[0], outer.Addresses[0]+"/") })
+	shares := seq.Filter(b.Shares, func(s Share) bool {
+		at, isInside := filetree.Rel(outer.Path, s.Path)
+		return isInside && at != "." && s.Dir != "" && s.Family == outer.Family
+	})
 	err = b.askShares(ctx, append(shares, outer), shareQuestion{ask: b.askForDeletions(maxMovedPaths)}, func(found fileapi.FoundFiles) error {
 		if found.Partial {
 			return nil

@@ -195,7 +195,7 @@ func (l lab) snapshots() {
 	page.toggle("Advanced settings")
 	page.set("Latest: Restore points on this appliance", "2")
 	page.click("Save")
-	page.waitForText("2 restore points on this appliance will be deleted")
+	page.waitForText("1 restore point on this appliance will be deleted") // those around the overwrite do not count
 	page.set("Latest: Restore points on this appliance", "1")
 	page.click("Confirm") // does not cover the new value
 	page.waitForText("3 restore points on this appliance will be deleted")

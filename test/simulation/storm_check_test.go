@@ -1,8 +1,10 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing/synctest"
 	"time"
 
@@ -59,6 +61,32 @@ func (o *owners) checkContents(m *meshtest.Member, disk *btrfstest.Fake) {
 	for _, r := range replicas {
 		for _, s := range r.Snapshots {
 			o.is(m.Name+" "+r.Path+"/"+s.Dir, s.Snapshot, o.read(disk, s.UUID))
+		}
+	}
+}
+
+// acceptReturnInPlace lets a share of m change if a failover has given it the newest state of the replica, and a snapshot keeps its
+// former state.
+func (o *owners) acceptReturnInPlace(m *meshtest.Member, replica string) {
+	name, _, _ := strings.Cut(replica, "@")
+	for _, disk := range m.Disks() {
+		shares, err := disk.Shares(o.T.Context())
+		sent, unsent := disk.Snapshots(o.T.Context())
+		replicas, unread := disk.Replicas(o.T.Context())
+		m.Check(errors.Join(err, unsent, unread))
+		kept, arrived := map[string]bool{}, map[string]bool{}
+		for _, s := range sent {
+			kept[o.read(disk, s.UUID)] = true
+		}
+		for _, r := range replicas {
+			if len(r.Snapshots) > 0 && strings.HasSuffix(r.Path, "/"+name) {
+				arrived[o.read(disk, r.Snapshots[len(r.Snapshots)-1].UUID)] = true
+			}
+		}
+		for _, s := range shares {
+			if was, seen := o.holds[s.UUID]; seen && kept[was] && arrived[o.read(disk, s.UUID)] {
+				delete(o.holds, s.UUID)
+			}
 		}
 	}
 }

@@ -193,6 +193,7 @@ func (o *owners) failOver() {
 	if m, r, ok := o.replica(); ok {
 		_, err := m.TakeOverAs(r, "")
 		o.note("%s fails over to %s: %v", m.Name, r, err)
+		o.acceptReturnInPlace(m, r)
 	}
 }
 

@@ -32,6 +32,7 @@ func TestSync_AsksAgainAfterAnOutage(t *testing.T) {
 					t.Fatalf("sync succeeded without the vault: %s", stdout)
 				}
 			}
+			lab.MustRun(t, "rm", "-rf", served+"/vault") // upkeep that was under way may have made the server create it
 			lab.MustRun(t, "mv", "-T", served+"/moved", served+"/vault")
 			a.Must("sync")
 			lab.WantShares("safe", a)

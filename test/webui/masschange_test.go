@@ -350,6 +350,9 @@ func TestWebRoutine_IsUndoneFromThePageOfAPart(t *testing.T) {
 //test:full
 func TestWebMassChange_FirstButtonReversesTheWholeIncident(t *testing.T) {
 	attacked, nested, emptied := letters("ada/", 24), letters("", 2), letters("", 40)
+	for name := range emptied {
+		emptied[name] += "Yours, " + name // with the content of the new files in docs, they would have moved there
+	}
 	shares := map[string]map[string]string{"docs": attacked, "docs/inner": nested, "scans": emptied}
 	withShares(t, shares, func(a, _ *meshtest.Browser) {
 		a.Write("docs", letters("bob/", 100))
@@ -365,8 +368,8 @@ func TestWebMassChange_FirstButtonReversesTheWholeIncident(t *testing.T) {
 		}
 		pageAt(a, links[0]).confirm().want("The rollback is complete")
 		for share, files := range shares {
-			for name := range files {
-				a.WantFile(share, name, letter)
+			for name, content := range files {
+				a.WantFile(share, name, content)
 			}
 		}
 	})
