@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/nesting"
 	"btrmesh/files/fileapi"
@@ -35,9 +36,10 @@ func (b *Browser) RecentDeletionsIn(ctx context.Context, share string) (all file
 	}
 	outer := places[0].share
 	all.Share = shell.EscapePath(outer.Name)
+	hasParts := outer.Dir != "" && outer.Name != btrfs.TopName
 	shares := seq.Filter(b.Shares, func(s Share) bool {
-		at, isInside := filetree.Rel(outer.Path, s.Path)
-		return isInside && at != "." && s.Dir != "" && s.Family == outer.Family
+		at, isInside := filetree.Rel(outer.Dir, s.Dir)
+		return hasParts && isInside && at != "." && s.Family == outer.Family
 	})
 	err = b.askShares(ctx, append(shares, outer), shareQuestion{ask: b.askForDeletions(maxMovedPaths)}, func(found fileapi.FoundFiles) error {
 		if found.Partial {
