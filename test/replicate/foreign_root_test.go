@@ -107,7 +107,8 @@ func TestFirstRun_AlarmsAboutLossSinceSnapshotOfAnotherTool(t *testing.T) {
 //test:full
 func TestFirstRun_PartsReturnToSnapshotsOfAnotherTool(t *testing.T) {
 	a, b, _ := lab.TwoPaired(t)
-	a.InPool(`btrfs subvolume create photos/raw; for i in $(seq 20); do echo $i | tee photos/doc$i >photos/raw/doc$i; done`)
+	// With equal files, those that return to photos would count as moved from photos/raw.
+	a.InPool(`btrfs subvolume create photos/raw; for i in $(seq 20); do echo $i >photos/doc$i; echo raw $i >photos/raw/doc$i; done`)
 	replicated(a, b, "photos", "photos.20261201")
 	a.InPool("cp -r photos original; sleep 1")
 	replicated(a, b, "photos/raw", "raw.20261201")
