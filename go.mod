@@ -33,6 +33,7 @@ require (
 	github.com/restic/chunker v0.6.0
 	github.com/robfig/cron/v3 v3.0.1
 	github.com/rogpeppe/go-internal v1.16.0
+	github.com/sethvargo/go-diceware v0.6.0
 	github.com/urfave/cli/v2 v2.27.7
 	github.com/wneessen/go-mail v0.8.2
 	github.com/xrash/smetrics v0.0.0-20261013231157-39c47d93efba

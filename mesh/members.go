@@ -58,6 +58,11 @@ func (n *Node) Confirm(ctx context.Context, joiner certs.ID, consent []byte) err
 	return n.members.Confirm(ctx, joiner, consent)
 }
 
+// serveOwner passes a call to a service that is built after the endpoint.
+func (n *Node) serveOwner(ctx context.Context, peer certs.ID, conn net.Conn) {
+	n.services.Owner.Serve(ctx, peer, conn)
+}
+
 // guests implements stream.Guests with a service that is built after the endpoint.
 type guests struct{ node *Node }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"path/filepath"
 	"sync/atomic"
@@ -82,7 +83,11 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.Interfaces, Came: n.wakeUp, Now: n.now,
+		Interfaces: p.Interfaces, Now: n.now,
+		Came: func() {
+			n.wakeUp()
+			n.services.Owner.Wake()
+		},
 		Heard: func(peer certs.ID, pools []wire.PoolInfo) {
 			n.services.Source.NoticeDisks(peer, pools)
 			n.services.Source.NoticeGrants(peer, pools)
@@ -100,7 +105,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		Identity: p.Identity, Conn: p.Conn, Name: n.name, Version: cfg.Version, Instance: n.instance,
 		Member: n.members.Has, Removed: n.members.Removed, Refused: n.peers.HearRejection, Records: n.members,
 		Pairing: n.members.Pairing, Addresses: n.peers.Addresses, Quiet: n.peers.IsQuiet, LanePolicy: n.peers.LanePolicy,
-		Gateways: n.peers.GatewaysOf, Gateway: n.gateways.Server(), Guests: guests{n},
+		Gateways: n.peers.GatewaysOf, Gateway: n.gateways.Server(), Guests: guests{n}, Owner: n.serveOwner,
 		Handler: n, TCP: p.TCP, DialTCP: p.DialTCP, Log: cfg.Log,
 	})
 	if err != nil {
@@ -112,7 +117,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	budget := memory.NewBudget()
 	n.services = services.New(services.Appliance{
 		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.host.StreamVersion,
-		Machine: n.machine(), Memory: budget,
+		Identity: p.Identity, Machine: n.machine(), Memory: budget,
 		Store: n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
 		Members: n.members, Peers: n.peers, Net: n.net, Gateways: n.gateways, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
 		Settings:   carried.Host{Config: cfg.File, Hooks: n.hooks, Alerts: func() *alert.Teller { return n.alerts }}, // it is built later
@@ -153,6 +158,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}, n.services)
 	n.alerts.Summarize = n.api.ReportSummary
 	n.api.Routes(n.control)
+	n.services.Owner.API = n.control.Forwarded()
 	control.Handle(n.control, control.RouteAlertTest, n.testAlerts)
 	n.metrics = metrics.New(n.api.PassiveStatus)
 	n.metrics.Active = n.activeRuns
@@ -168,6 +174,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		API: n.api, Certificate: certificate, Zone: cfg.Zone, Log: cfg.Log, Settings: cfg.Web, TestAlerts: n.testAlerts,
 		Announce: n.peers.SetWebURL, Memory: budget,
 	})
+	n.services.Owner.Pages = http.NotFoundHandler()
 	n.api.MoreOptions = n.web.Options()
 	control.Handle(n.control, control.RouteWebLink, n.web.Link)
 	control.Handle(n.control, control.RouteWebSetup, n.web.SetUp)

@@ -45,6 +45,8 @@ type Appliance struct {
 	AlertReports []AlertReport `cbor:"60,keyasint,omitzero"`
 
 	FailedHooks []FailedHook `cbor:"77,keyasint,omitzero"` // one for each share
+
+	Owner Owner `cbor:"78,keyasint,omitzero"`
 }
 
 // FailedHookVersion is the format of the FailedHook values that this release writes.

@@ -16,8 +16,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Config configures an Endpoint. Removed, Refused, Hold, Quiet, TCP, DialTCP, LanePolicy, Gateways, Gateway and
-// Guests are optional; the other fields are required. The functions are called concurrently and must not block.
+// Config configures an Endpoint. Removed, Refused, Hold, Quiet, TCP, DialTCP, LanePolicy, Gateways, Gateway,
+// Guests and Owner are optional; the other fields are required. The functions are called concurrently and must not block.
 type Config struct {
 	Identity *certs.Identity
 	Name     func() string // this appliance's name, sent to peers
@@ -59,7 +59,9 @@ type Config struct {
 	// Gateway serves those who use this appliance as their gateway.
 	Gateway *gateway.Server
 	// Guests serves the non-members that keep a vault on this appliance.
-	Guests  Guests
+	Guests Guests
+	// Owner serves a stream from OpenOwner until it ends or ctx is done. It may block.
+	Owner   func(ctx context.Context, peer certs.ID, conn net.Conn)
 	Handler Handler
 	Log     *slog.Logger
 }

@@ -19,6 +19,7 @@
 //	guard, pair         rate limits and pairing for non-members
 //	sync, records       exchange of membership records, before any request
 //	packet, gossip      transport for the gossip protocol
+//	owner, rawconn      streams that carry another protocol
 //	tcpconn, tunnel     TCP connections and QUIC over TCP
 //	gateway, punch      connections through a gateway, and direct ones that it introduces
 //	outsider            dialling an inviter or the host of a vault

@@ -112,7 +112,9 @@ func (e *Endpoint) dispatch(ctx context.Context, l *link, w *frameStream, kind w
 	case kind == wire.KindRecords && greeted:
 		return e.serveRecords(ctx, l, w)
 	case kind == wire.KindGossip && greeted:
-		return e.serveGossip(ctx, l, w.stream)
+		return serveRawConn(ctx, l, w.stream, e.c.Handler.Gossip)
+	case kind == wire.KindOwner && greeted && e.c.Owner != nil:
+		return e.serveSettled(ctx, l, w, e.serveOwner)
 	case kind == wire.KindQuery && greeted:
 		return e.serveSettled(ctx, l, w, e.serveQuery)
 	case kind == wire.KindDigest && greeted:

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/api/services"
 	membership "btrmesh/mesh/cluster/member"
+	"btrmesh/mesh/cluster/owner"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/manifest"
 	"btrmesh/mesh/core/control"
@@ -53,13 +54,15 @@ type API struct {
 	// MoreOptions are the settings of the layers above that export and apply cover. Set it before the first request.
 	MoreOptions []manifest.Option
 
+	Owner *owner.Service
+
 	svc *services.Set
 }
 
 // New returns the API of an appliance.
 func New(e Engine, svc *services.Set) *API {
 	e.Now = wallclock.InUTC(e.Now)
-	return &API{Engine: e, svc: svc}
+	return &API{Engine: e, Owner: svc.Owner, svc: svc}
 }
 
 // Routes registers the whole API in one table.
@@ -106,6 +109,13 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteJoin, a.Join)
 
 	control.Handle(s, control.RouteDiscover, a.Discover)
+
+	s.Forward(forwarder{a})
+	control.Handle(s, control.RouteOwner, a.OwnerStatus)
+	control.Handle(s, control.RouteOwnerClaim, a.ClaimOwner)
+	control.Handle(s, control.RouteOwnerReset, a.ResetOwner)
+	control.Handle(s, control.RouteOwnerRelease, a.ReleaseOwner)
+	control.HandleStream(s, control.RoutePassphraseChange, a.ChangePassphrase)
 
 	control.Handle(s, control.RouteAppliances, a.Appliances)
 	control.Handle(s, control.RouteAppliance, a.ShowAppliance)

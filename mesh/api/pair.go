@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
@@ -49,6 +50,12 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 				Hint(step.InviteSuccessor(lost.Name))
 		}
 	}
+	var claimed control.Owner
+	if req.Mine {
+		if claimed, err = a.claimForInvite(ctx, req); err != nil {
+			return control.Invite{}, err
+		}
+	}
 	invite, code, err := a.svc.Roster.Invite(life, grant, lost.ID)
 	if err != nil {
 		return control.Invite{}, err
@@ -56,7 +63,18 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 	a.svc.Gateways.Refresh()
 	shown := a.showInvite(invite)
 	shown.Code = code
+	shown.Mine = req.Mine
+	shown.Passphrase = claimed.Passphrase
 	return shown, nil
+}
+
+// claimForInvite claims this appliance unless it has an owner.
+func (a *API) claimForInvite(ctx context.Context, req control.CreateInvite) (control.Owner, error) {
+	present, err := a.OwnerStatus(ctx, control.None{})
+	if err != nil || present.Owned {
+		return present, err
+	}
+	return a.ClaimOwner(ctx, control.ClaimOwner{Passphrase: req.Passphrase, ReceiveInto: req.ReceiveInto, QuotaBytes: req.QuotaBytes})
 }
 
 var inviteStates = map[roster.InviteState]string{
@@ -191,6 +209,11 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 	if err != nil {
 		return control.Joined{}, err
 	}
+	if req.Mine {
+		if err := a.checkClaim(ctx, req); err != nil {
+			return control.Joined{}, err
+		}
+	}
 	joined, err := a.svc.Roster.Join(ctx, inv, address, grant)
 	if err != nil {
 		return control.Joined{}, a.explainJoin(err, address)
@@ -204,7 +227,29 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 	for _, v := range a.Engine.Pools.List() {
 		done.Pools = append(done.Pools, v.Name)
 	}
+	if !req.Mine {
+		return done, nil
+	}
+	claimed, err := a.ClaimOwner(ctx, control.ClaimOwner{Passphrase: req.Passphrase, ReceiveInto: req.ReceiveInto, QuotaBytes: req.QuotaBytes})
+	if err != nil {
+		cause := problem.AsError(err)
+		return control.Joined{}, problem.Errorf(cause.Code, "%s is paired, but has no owner yet: %s", a.Name(), cause.Msg).
+			Hint(hint.OwnerClaim.With("--receive-into", req.ReceiveInto))
+	}
+	done.Owner = &claimed
 	return done, nil
+}
+
+// checkClaim returns the errors of the claim after a join that are known before it.
+func (a *API) checkClaim(ctx context.Context, req control.JoinMesh) error {
+	if _, err := a.ownerForAdministrator(ctx); err != nil {
+		return err
+	}
+	if req.Passphrase == "" {
+		return problem.Fail(problem.CodePassphraseNeeded)
+	}
+	_, err := a.ownersGrant(ctx, req.ReceiveInto, req.QuotaBytes)
+	return err
 }
 
 // The time to listen for announcements, in seconds.

@@ -25,6 +25,7 @@ const (
 	QueryGranted   uint8 = 6 // the sender's grants or web URL changed, so its Info is worth asking for; no bodies
 	QueryWatch     uint8 = 7 // a WatchRequest, answered by a WatchResult; sent only to members whose reports have a version
 	QueryLastRun   uint8 = 8 // a LastRun, answered without a body when the runs have ended
+	QueryOwner     uint8 = 9 // the sender's certs.Ownership, answered by the responder's
 )
 
 // Answer is the reply to a Query.

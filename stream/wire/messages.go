@@ -6,7 +6,7 @@ import (
 )
 
 // Every stream begins with two bytes, StreamMark and the StreamKind. Bidirectional streams other
-// than gossip continue with frames (see frame.go). A message is a CBOR map with integer keys, at
+// than gossip and the owner's continue with frames (see frame.go). A message is a CBOR map with integer keys, at
 // most maxFrame bytes long. Unknown keys are ignored and missing keys decode as zero.
 //
 // Appliances are upgraded one at a time, so each release also supports the previous release's
@@ -60,6 +60,7 @@ const (
 	KindDigest  StreamKind = 11 // bidirectional: snapshot digests (message_digest.go)
 	KindFiles   StreamKind = 12 // bidirectional: files of a replica (message_files.go)
 	KindPunch   StreamKind = 13 // through a gateway alone: the addresses for a direct connection (punch.go)
+	KindOwner   StreamKind = 14 // bidirectional: TLS between the owner's key and the appliance
 )
 
 // Bounds of message fields.

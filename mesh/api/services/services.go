@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/cluster/contact"
 	membership "btrmesh/mesh/cluster/member"
+	"btrmesh/mesh/cluster/owner"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/convert"
 	"btrmesh/mesh/commands/failover"
@@ -65,6 +66,7 @@ import (
 // lists in its Deps.
 type Appliance struct {
 	Me            certs.ID
+	Identity      *certs.Identity
 	Name          func() string
 	SetName       func(string)
 	Build         string    // version of the program
@@ -105,6 +107,7 @@ type Set struct {
 	Clock      *clock.Watch
 	Catalog    *catalog.Catalog
 	Contact    *contact.Service
+	Owner      *owner.Service
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Guard      *guard.Service
@@ -152,6 +155,9 @@ func New(a Appliance) *Set {
 	s.Contact = contact.New(contact.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Now: a.Now,
+	})
+	s.Owner = owner.New(owner.Deps{
+		Identity: a.Identity, Name: a.Name, Store: a.Store, Peers: a.Peers, Net: a.Net, Contact: s.Contact, Log: a.Log, Now: a.Now,
 	})
 	s.Inventory = inventory.New(inventory.Deps{
 		Catalog: s.Catalog, Clock: s.Clock, Keys: a.Machine.Keys, StateDir: a.Machine.StateDir, Runs: a.Runs, Steps: a.Steps,

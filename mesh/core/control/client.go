@@ -13,9 +13,11 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"net/url"
 	"syscall"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/problem"
 )
 
@@ -24,9 +26,11 @@ const maxAnswer = 64 << 20
 
 // Client sends requests to a daemon's socket. It is safe for concurrent use and keeps no idle connections.
 type Client struct {
-	socket  string
-	timeout time.Duration
-	http    *http.Client
+	socket     string
+	timeout    time.Duration
+	http       *http.Client
+	appliance  string // that shall answer; empty for the daemon itself
+	passphrase string
 }
 
 // NewClient returns a client for the daemon at socket. timeout limits the wait for the first line of each
@@ -36,10 +40,37 @@ func NewClient(socket string, timeout time.Duration) *Client {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}
 	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true, DisableCompression: true}
-	return &Client{socket: socket, timeout: timeout, http: &http.Client{
-		Transport:     transport,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	return &Client{socket: socket, timeout: timeout, http: withoutRedirects(transport)}
+}
+
+// NewRemoteClient returns a client for a daemon that calls another appliance. It has no timeout.
+func NewRemoteClient(appliance string, way http.RoundTripper) *Client {
+	return &Client{appliance: appliance, http: withoutRedirects(way)}
+}
+
+func withoutRedirects(way http.RoundTripper) *http.Client {
+	return &http.Client{Transport: way, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}
+
+// On returns a client whose requests the daemon passes to an appliance. Any other than itself needs AsOwner.
+func (c *Client) On(appliance string) *Client {
+	on := *c
+	on.appliance = appliance
+	return &on
+}
+
+// AsOwner returns a client whose requests carry the owner's passphrase to the daemon, which does not pass it on.
+func (c *Client) AsOwner(passphrase string) *Client {
+	owners := *c
+	owners.passphrase = certs.NormalPassphrase(passphrase)
+	return &owners
+}
+
+// WithTimeout returns a client with another timeout.
+func (c *Client) WithTimeout(timeout time.Duration) *Client {
+	limited := *c
+	limited.timeout = timeout
+	return &limited
 }
 
 // Call sends req and returns the answer. The error is an *Error: the daemon's
@@ -107,6 +138,12 @@ func (c *Client) send(ctx context.Context, method, pattern string, req any) (io.
 	if err != nil {
 		return nil, problem.AsError(fmt.Errorf("make request: %w", err))
 	}
+	if c.appliance != "" {
+		hr.Header.Set(applianceHeader, url.QueryEscape(c.appliance))
+	}
+	if c.passphrase != "" {
+		hr.Header.Set(passphraseHeader, c.passphrase)
+	}
 	resp, err := c.http.Do(hr)
 	if err != nil {
 		return nil, c.explain(ctx, err)
@@ -119,15 +156,20 @@ func (c *Client) explain(ctx context.Context, err error) *problem.Error {
 	if cause, ok := errors.AsType[*problem.Error](context.Cause(ctx)); ok {
 		return cause
 	}
+	explained, isExplained := errors.AsType[*problem.Error](err)
 	switch {
 	case ctx.Err() != nil:
 		return problem.Errorf(problem.CodeInterrupted, "interrupted.")
+	case isExplained:
+		return explained
 	case errors.Is(err, fs.ErrNotExist):
 		return problem.Fail(problem.CodeDaemonUnreachable, "socket", c.socket, "why", "no such file")
 	case errors.Is(err, fs.ErrPermission):
 		return problem.Fail(problem.CodeSocketDenied, "socket", c.socket)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return problem.Fail(problem.CodeDaemonUnreachable, "socket", c.socket, "why", "connection refused")
+	case c.appliance != "":
+		return problem.Errorf(problem.CodeConnectionLost, "lost the connection to %s: %v.", c.appliance, err)
 	}
 	return problem.Fail(problem.CodeDaemonUnreachable, "socket", c.socket, "cut", err)
 }

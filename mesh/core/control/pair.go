@@ -24,6 +24,9 @@ type Invite struct {
 	QuotaBytes  *int64    `json:"quota_bytes,omitempty"`
 	State       string    `json:"state"`
 	UsedBy      *Joiner   `json:"used_by,omitempty"`
+
+	Mine       bool   `json:"mine,omitempty"`       // the joiner shall get the same owner; set only with Code
+	Passphrase string `json:"passphrase,omitempty"` // set only if this request has generated it
 }
 
 // Joiner is the appliance that used an invite.
@@ -41,6 +44,10 @@ type CreateInvite struct {
 	QuotaBytes  int64  `json:"quota_bytes,omitempty"`
 	TTLSeconds  int64  `json:"ttl_seconds,omitempty"`
 	Replaces    string `json:"replaces,omitempty"` // a removed appliance, whose replicas and grants the joiner gets
+
+	// Mine first claims this appliance like ClaimOwner, unless it has an owner. That may need Passphrase.
+	Mine       bool   `json:"mine,omitempty"`
+	Passphrase string `json:"passphrase,omitempty"`
 }
 
 // InviteRequest names one invite.
@@ -55,6 +62,10 @@ type JoinMesh struct {
 	Address     string `json:"address"`
 	ReceiveInto string `json:"receive_into,omitempty"`
 	QuotaBytes  int64  `json:"quota_bytes,omitempty"`
+
+	// Mine then claims this appliance for the owner who has Passphrase.
+	Mine       bool   `json:"mine,omitempty"`
+	Passphrase string `json:"passphrase,omitempty"`
 }
 
 // Joined is the response to JoinMesh.
@@ -70,6 +81,8 @@ type Joined struct {
 	Pools              []string `json:"pools,omitempty"`            // pools here
 
 	ThroughGateway bool `json:"through_gateway,omitempty"` // Address is that of a gateway
+
+	Owner *Owner `json:"owner,omitempty"` // set by JoinMesh.Mine
 }
 
 // Mesh membership of a discovered appliance.

@@ -37,6 +37,12 @@ var (
 
 	RouteDiscover = Route[DiscoverRequest, []Discovered]{"GET", "/v1/pair/discover", Read, "pair.discover"}
 
+	RouteOwner            = Route[None, Owner]{"GET", "/v1/owner", Read, "owner.status"}
+	RouteOwnerClaim       = Route[ClaimOwner, Owner]{"POST", "/v1/owner/claim", Change, "owner.claim"}
+	RouteOwnerReset       = Route[ResetOwner, Owner]{"POST", "/v1/owner/reset", Change, "owner.reset"}
+	RouteOwnerRelease     = Route[None, Owner]{"POST", "/v1/owner/release", Change, "owner.release"}
+	RoutePassphraseChange = Route[None, PassphraseChange]{"POST", "/v1/owner/change", Change, "owner.change"}
+
 	RouteAppliances       = Route[AppliancesRequest, []Appliance]{"GET", "/v1/appliances", Read, "appliance.list"}
 	RouteAppliance        = Route[ApplianceRequest, Appliance]{"GET", "/v1/appliances/{appliance}", Read, "appliance.show"}
 	RouteApplianceRename  = Route[RenameAppliance, Renamed]{"POST", "/v1/name", Change, "appliance.rename"}

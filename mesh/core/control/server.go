@@ -40,8 +40,9 @@ type Options struct {
 // Server answers the API. Routes are registered before Serve is called;
 // handlers run concurrently.
 type Server struct {
-	opts Options
-	mux  *http.ServeMux
+	opts      Options
+	mux       *http.ServeMux
+	forwarder Forwarder // may be nil
 }
 
 // NewServer returns a server without routes.
@@ -60,7 +61,16 @@ func NewServer(o Options) *Server {
 }
 
 // ServeHTTP handles one request with the access that WithAccess stored in its context.
-func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.mux.ServeHTTP(w, r) }
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	isOwners := r.Header.Get(passphraseHeader) != "" || r.Header.Get(applianceHeader) != ""
+	if !isOwners || s.forwarder == nil {
+		s.mux.ServeHTTP(w, r)
+		return
+	}
+	if err := s.serveOwner(w, r); err != nil {
+		s.fail(&responder{w: w}, r, err)
+	}
+}
 
 // Serve serves the Unix socket l until ctx is done, then cancels active requests and waits for them. It closes
 // l and returns nil after a normal shutdown.
