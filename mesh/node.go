@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
-	"net/http"
 	"net/netip"
 	"path/filepath"
 	"sync/atomic"
@@ -174,7 +173,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		API: n.api, Certificate: certificate, Zone: cfg.Zone, Log: cfg.Log, Settings: cfg.Web, TestAlerts: n.testAlerts,
 		Announce: n.peers.SetWebURL, Memory: budget,
 	})
-	n.services.Owner.Pages = http.NotFoundHandler()
+	n.services.Owner.Pages = n.web.Forwarded()
 	n.api.MoreOptions = n.web.Options()
 	control.Handle(n.control, control.RouteWebLink, n.web.Link)
 	control.Handle(n.control, control.RouteWebSetup, n.web.SetUp)

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 
@@ -33,6 +34,10 @@ var actions = map[string]func(*Server, *http.Request) (*form.Form, error){
 	"listen":        (*Server).changeListen,
 	"hosts":         (*Server).changeHosts,
 	"logout-others": (*Server).logOutOthers,
+
+	"claim":         (*Server).claimOwner,
+	"passphrase":    (*Server).changePassphrase,
+	"release-owner": (*Server).releaseOwner,
 
 	"add-channel":      (*Server).addChannel,
 	"add-mail-channel": (*Server).addMailChannel,
@@ -178,7 +183,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
 	invalid := f.Parse(r.Form, r.Method == http.MethodPost)
-	ctx := withOrigin(r.Context(), r, built)
+	ctx := context.WithValue(withOrigin(r.Context(), r, built), responseKey{}, response{w, r})
 	if submitted && invalid != nil {
 		status = http.StatusBadRequest
 	} else if submitted {

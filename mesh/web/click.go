@@ -10,10 +10,12 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"btrmesh/mesh/web/form"
+	"btrmesh/mesh/web/proxy"
 )
 
 // A double click posts the same input from the same loaded page twice, and the browser abandons the first request. The
@@ -26,9 +28,13 @@ const (
 
 var postingForm = regexp.MustCompile(`<form [^>]*method="post"[^>]*>`)
 
-// markForms adds the ID of a loaded page to each of its forms that posts. The ID must need no escaping.
-func markForms(page []byte, id string) []byte {
-	return postingForm.ReplaceAll(page, []byte(`${0}<input type="hidden" name="`+form.PageParam+`" value="`+id+`">`))
+// markForms adds the ID of a loaded page, and its token if it has one, to each of its forms that posts. Neither may contain "$".
+func markForms(page []byte, id, token string) []byte {
+	inputs := form.HiddenInput(form.PageParam, id)
+	if token != "" {
+		inputs += form.HiddenInput(form.TokenParam, token)
+	}
+	return postingForm.ReplaceAll(page, []byte("${0}"+inputs))
 }
 
 // click is the response to a posted form. It is an http.ResponseWriter.
@@ -142,6 +148,9 @@ func (c *click) serve(handler http.Handler, r *http.Request, now func() time.Tim
 // body that is too large or unreadable for the handler to report.
 func (s *Server) identifyClick(r *http.Request) (key [sha256.Size]byte, isClick bool) {
 	if r.Method != http.MethodPost || r.URL.Path == downloadPath { // a click keeps its response in memory
+		return key, false
+	}
+	if strings.HasPrefix(r.URL.Path, proxy.Path) { // the far appliance does this
 		return key, false
 	}
 	limit := int64(maxBodyBytes)

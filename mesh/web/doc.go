@@ -9,6 +9,9 @@
 // The files of the pages begin with their tab: overview, shares, places, activity, settings or setup. Package form processes
 // the forms, and package login keeps the sessions.
 //
+// The files that begin with owner serve a session that has the owner's key. Package proxy shows it the pages of the owner's other
+// appliances, which Server.Forwarded renders there.
+//
 // An open share page asks other appliances only after a change. Its state comes from the last reports. A live update lists
 // restore points and files again only if a run has ended, or a local snapshot or the state of a copy has changed.
 package web

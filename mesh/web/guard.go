@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/proxy"
 )
 
 const sizeRefusal = "This form has more than 4 MiB. Go back and select fewer files, or their folder."
@@ -43,24 +44,33 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) routes() http.Handler {
-	open, closed := http.NewServeMux(), s.viewRoutes()
+	open, local := http.NewServeMux(), s.pageRoutes()
 	handleAssets(open)
 	open.HandleFunc("GET /healthz", s.health)
 	open.HandleFunc("GET /login", s.logIn)
 	open.HandleFunc("POST /login", s.logIn)
-	open.Handle("/", s.loggedIn(closed))
-	closed.HandleFunc("GET "+downloadPath, s.download)
-	closed.HandleFunc("POST "+downloadPath, s.download)
-	closed.HandleFunc("GET "+thumbnailPath, s.picture(preview.Thumbnail))
-	closed.HandleFunc("GET "+exactPath, s.picture(preview.ExactThumbnail))
-	closed.HandleFunc("GET "+picturePath, s.picture(preview.Screen))
-	closed.HandleFunc("GET /export", s.export)
-	closed.HandleFunc("GET /events", s.events)
-	closed.HandleFunc("POST /logout", s.logout)
-	closed.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+	open.Handle(proxy.Path, s.loggedIn(http.HandlerFunc(s.onAppliance)))
+	open.Handle("/", s.loggedIn(s.fromOwnPages(local)))
+	local.HandleFunc("GET "+unlockPath, s.askForPassphrase)
+	local.HandleFunc("POST "+unlockPath, s.askForPassphrase)
+	local.HandleFunc("POST /logout", s.logout)
+	return s.sameOrigin(s.once(open))
+}
+
+// pageRoutes returns the routes for both a local session and a forwarded one.
+func (s *Server) pageRoutes() *http.ServeMux {
+	mux := s.viewRoutes()
+	mux.HandleFunc("GET "+downloadPath, s.download)
+	mux.HandleFunc("POST "+downloadPath, s.download)
+	mux.HandleFunc("GET "+thumbnailPath, s.picture(preview.Thumbnail))
+	mux.HandleFunc("GET "+exactPath, s.picture(preview.ExactThumbnail))
+	mux.HandleFunc("GET "+picturePath, s.picture(preview.Screen))
+	mux.HandleFunc("GET /export", s.export)
+	mux.HandleFunc("GET "+eventsPath, s.events)
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, fail.NoSuchRequest(r.Method+" "+shell.Plain(r.URL.Path)))
 	})
-	return s.sameOrigin(s.once(open))
+	return mux
 }
 
 func (s *Server) viewRoutes() *http.ServeMux {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func (s *Server) webRoot(appliance string) string {
 	if appliance == "" || appliance == s.API.Name() {
 		return s.Settings.BasePath + "/"
 	}
-	return s.API.WebURL(appliance)
+	return cmp.Or(s.ownedRoot(appliance), s.API.WebURL(appliance))
 }
 
 // remedies translates hints. It omits those that only name a flag or lead to the local overview.

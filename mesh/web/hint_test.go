@@ -15,7 +15,7 @@ import (
 
 // terminalOnly lists the commands in hints that the web UI does not offer.
 var terminalOnly = hint.List{
-	hint.ApplianceAddress, hint.ApplianceLanes, hint.ApplianceRename, hint.StateCheck, hint.Generate,
+	hint.ApplianceAddress, hint.ApplianceLanes, hint.ApplianceRename, hint.StateCheck, hint.Generate, hint.OwnerReset,
 	hint.ReplicaList.Switch("--from-disk"), hint.Verify.Switch("--cancel"), // maintenance
 	// Their errors arise on the pages that offer these functions.
 	hint.Restore, hint.FileFind, hint.FileVersions, hint.FileTest,

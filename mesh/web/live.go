@@ -25,6 +25,8 @@ const (
 	patchTimeout  = 20 * time.Second       // drops clients that stop reading; must exceed idleRefresh
 )
 
+const eventsPath = "/events"
+
 // newest is greater than any event ID, so it selects only future events.
 const newest = math.MaxInt64
 

@@ -40,6 +40,9 @@ func (s *Server) cookie() string { return "btrmesh-" + s.API.Me.String()[:7] }
 
 // findSession returns the session of a request, or nil.
 func (s *Server) findSession(r *http.Request) *session {
+	if isForwarded(r.Context()) {
+		return sessionOf(r.Context())
+	}
 	c, err := r.Cookie(s.cookie())
 	if err != nil {
 		return nil
@@ -71,8 +74,8 @@ func (s *Server) loggedIn(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch one := s.findSession(r); {
 		case one != nil:
-			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sessionKey{}, one)))
-		case r.Method == http.MethodGet && r.URL.Path != "/events":
+			next.ServeHTTP(w, r.WithContext(withSession(r.Context(), one)))
+		case r.Method == http.MethodGet && r.URL.Path != eventsPath:
 			s.redirect(w, r, loginURL(r.URL.RequestURI()))
 		default:
 			http.Error(w, "log in first", http.StatusUnauthorized)
@@ -84,15 +87,17 @@ func (s *Server) loggedIn(next http.Handler) http.Handler {
 type shownLogin struct {
 	Next string // the page that follows
 	Link string // the secret of a login.PasswordLink; if set, the page asks for a new password
+
+	HasOwner bool
 }
 
-// logIn starts a session for a valid one-time link or password. Otherwise it shows the login form.
+// logIn starts a session for a valid one-time link, password or owner's passphrase. Otherwise it shows the login form.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
 	link := r.FormValue("link")
 	how, cookie, err := s.authenticate(r, link)
 	if cookie == "" {
-		shown := shownLogin{Next: afterLogin(r)}
+		shown := shownLogin{Next: afterLogin(r), HasOwner: s.hasOwner()}
 		if s.sessions.KindOfLink(link) == login.PasswordLink {
 			shown.Link = link
 		}
@@ -104,17 +109,27 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	event.Login(how, r.RemoteAddr).Publish(s.Log)
-	http.SetCookie(w, &http.Cookie{
-		Name: s.cookie(), Value: cookie, Path: s.Settings.BasePath + "/",
-		HttpOnly: true, Secure: overHTTPS(r), SameSite: http.SameSiteStrictMode,
-	})
+	s.setCookie(w, r, cookie)
 	s.redirect(w, r, afterLogin(r))
 }
+
+func (s *Server) setCookie(w http.ResponseWriter, r *http.Request, value string) {
+	http.SetCookie(w, &http.Cookie{
+		Name: s.cookie(), Value: value, Path: s.Settings.BasePath + "/",
+		HttpOnly: true, Secure: overHTTPS(r), SameSite: http.SameSiteStrictMode,
+	})
+}
+
+// The methods of logging in.
+const (
+	byLink       = "link"
+	byPassword   = "password"
+	byPassphrase = "owner's passphrase"
+)
 
 // authenticate returns the method by which r logs in, and the cookie of its new session. It returns neither a cookie nor
 // an error if r only asks for the form.
 func (s *Server) authenticate(r *http.Request, link string) (how, cookie string, err error) {
-	const byLink, byPassword = "link", "password"
 	from := " from " + r.RemoteAddr
 	isPost := r.Method == http.MethodPost
 	switch {
@@ -122,11 +137,17 @@ func (s *Server) authenticate(r *http.Request, link string) (how, cookie string,
 		cookie, err = s.sessions.SetPasswordWithLink(link, r.PostFormValue("new-password"), byLink+from)
 		return byLink, cookie, err
 	case isPost:
-		cookie, err = s.sessions.LogInWithPassword(r.PostFormValue("password"), byPassword+from)
+		how = byPassword
+		cookie, err = s.sessions.LogInWithPassword(r.PostFormValue("password"), s.unlock, func(hasKey bool) string {
+			if hasKey {
+				how = byPassphrase
+			}
+			return how + from
+		})
 		if err != nil {
 			event.LoginRefused(r.RemoteAddr).Publish(s.Log)
 		}
-		return byPassword, cookie, err
+		return how, cookie, err
 	case link == "", r.Method == http.MethodHead, s.sessions.KindOfLink(link) == login.PasswordLink:
 		return "", "", nil
 	}

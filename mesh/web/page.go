@@ -71,6 +71,9 @@ type page struct {
 	Operations []control.Operation // running, and not among Jobs
 
 	OtherWay *otherWay // to get around Fault, if there is one
+
+	Switcher    *switcher // may be nil
+	IsForwarded bool      // the browser is logged in on another appliance, which supplies the switcher and the icons
 }
 
 // onPage is the argument of a template that shows an item and needs the page's formatting.
@@ -126,6 +129,12 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	if p.Node, err = s.API.Node(); err != nil {
 		s.Log.Error("cannot render page", "page", name, "err", err)
 	}
+	p.IsForwarded = isForwarded(r.Context())
+	if sessionOf(r.Context()) != nil && !p.IsForwarded {
+		if others := s.ownedForLinks(); len(others) > 0 {
+			p.Switcher = s.switcher(s.API.Name(), others)
+		}
+	}
 	_, isOpen := w.(*buffer)
 	if p.Tab != "" {
 		s.closeOutdatedSyncs(r.Context())
@@ -149,5 +158,6 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	if isOpen { // the script fills in that of the open page
 		id = ""
 	}
-	w.Write(markForms(body.Bytes(), id)) //nolint:errcheck,gosec // a write error means that the client is gone
+	token := formToken(r.Context(), s.API.Me)
+	w.Write(markForms(body.Bytes(), id, token)) //nolint:errcheck,gosec // a write error means that the client is gone
 }

@@ -22,7 +22,7 @@ func (s *Server) appliances(r *http.Request) (any, error) {
 		return nil, err
 	}
 	invite, err := s.sessionInvite(r)
-	return shownAppliances{All: all, Invite: invite}, err
+	return shownAppliances{All: s.withOwnedRoots(all), Invite: invite}, err
 }
 
 // sessionInvite returns the invite that this session has created, with its code and an address. It returns nil if there
@@ -41,7 +41,11 @@ func (s *Server) sessionInvite(r *http.Request) (*control.Invite, error) {
 	}
 	invite.Code = made.Code
 	if invite.Address == "" { // the other appliance may reach this one as the browser does
-		invite.Address = net.JoinHostPort(hostName(r.Host), strconv.Itoa(int(s.API.Peers.Port)))
+		host := hostName(r.Host)
+		if isForwarded(r.Context()) {
+			host = s.API.Name()
+		}
+		invite.Address = net.JoinHostPort(host, strconv.Itoa(int(s.API.Peers.Port)))
 	}
 	return &invite, nil
 }
@@ -49,5 +53,5 @@ func (s *Server) sessionInvite(r *http.Request) (*control.Invite, error) {
 // otherAppliances lists the members except this appliance.
 func (s *Server) otherAppliances(ctx context.Context) ([]control.Appliance, error) {
 	all, err := s.API.Appliances(ctx, control.AppliancesRequest{})
-	return slices.DeleteFunc(all, func(a control.Appliance) bool { return a.Self }), err
+	return slices.DeleteFunc(s.withOwnedRoots(all), func(a control.Appliance) bool { return a.Self }), err
 }

@@ -30,16 +30,45 @@ func (s *Server) receiveIntoField(r *http.Request, to *string) (*form.Field, err
 func (s *Server) invite(r *http.Request) (*form.Form, error) {
 	var req control.CreateInvite
 	pool, err := s.receiveIntoField(r, &req.ReceiveInto)
+	if err != nil {
+		return nil, err
+	}
+	present, err := s.API.OwnerStatus(r.Context(), control.None{})
+	if err != nil {
+		return nil, err
+	}
 	return &form.Form{
-		Title: "Invite an appliance", Button: "Create invitation", Fields: []*form.Field{pool},
+		Title: "Invite an appliance", Button: "Create invitation",
+		Fields: append([]*form.Field{pool}, mineFields(present, helpForClaim(present), &req.Mine, &req.Passphrase)...),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
-			made, err := s.API.Invite(ctx, req)
-			if err == nil {
+			var generated string
+			err := s.pair(ctx, req.Mine, func() (string, error) {
+				made, err := s.API.Invite(ctx, req)
+				if err != nil {
+					return "", err
+				}
+				generated = made.Passphrase
+				made.Passphrase = ""
 				sessionOf(ctx).Data.invite.Store(&made)
+				return cmp.Or(generated, req.Passphrase), nil
+			})
+			if generated == "" {
+				return form.Outcome{Next: "/appliances#invite"}, err
 			}
-			return form.Outcome{Next: "/appliances#invite"}, err
+			result := form.Done("%s is yours.", s.API.Name())
+			result.Next = "/appliances" // the passphrase is at the top
+			return withPassphrase(result, generated), err
 		},
-	}, err
+	}, nil
+}
+
+// pair calls an invitation or a join, which returns the owner's passphrase if it claims the appliance.
+func (s *Server) pair(ctx context.Context, claims bool, call func() (passphrase string, err error)) error {
+	if claims {
+		return s.continueAsOwner(ctx, call)
+	}
+	_, err := call()
+	return err
 }
 
 func (s *Server) revokeInvite(r *http.Request) (*form.Form, error) {
@@ -56,9 +85,17 @@ func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*f
 	var req control.JoinMesh
 	var pasted, address string
 	pool, err := s.receiveIntoField(r, &req.ReceiveInto)
+	if err != nil {
+		return nil, err
+	}
+	present, err := s.API.OwnerStatus(r.Context(), control.None{})
+	if err != nil {
+		return nil, err
+	}
+	mine := mineFields(present, "Only if it is yours: the passphrase that your other appliance has shown.", &req.Mine, &req.Passphrase)
 	return &form.Form{
 		Title: "Join with an invitation", Button: "Join",
-		Fields: []*form.Field{{
+		Fields: append([]*form.Field{{
 			Name: "line", Label: "Invitation", Kind: form.LinesField, Help: "Paste the line that the other appliance shows.",
 			Read: form.Into(&pasted, form.Required),
 			Codes: []string{
@@ -68,11 +105,15 @@ func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*f
 		}, pool, {
 			Name: "address", Label: "Address of the other appliance", Advanced: true, Read: form.Into(&address, form.Trimmed),
 			Help: "Replaces the address in the invitation, for example with a VPN name. Give HOST or HOST:PORT.",
-		}},
+		}}, mine...),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			req.Code, req.Address = input.Invite(pasted)
 			req.Address = cmp.Or(address, req.Address)
-			joined, err := s.API.Join(ctx, req)
+			var joined control.Joined
+			err := s.pair(ctx, req.Mine, func() (_ string, err error) {
+				joined, err = s.API.Join(ctx, req)
+				return req.Passphrase, err
+			})
 			result := form.Done("Paired with %s.", joined.Inviter)
 			result.Next = next(joined)
 			if result.Next == "" && joined.MayWriteInto != "" && r.URL.Path != setupPath { // the set-up has its own offer
@@ -80,7 +121,7 @@ func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*f
 			}
 			return result, err
 		},
-	}, err
+	}, nil
 }
 
 func (s *Server) setSite(r *http.Request) (*form.Form, error) {

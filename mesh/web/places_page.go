@@ -49,6 +49,7 @@ func (s *Server) places(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	st.Appliances = s.withOwnedRoots(st.Appliances)
 	measured, measuring := s.API.RecentSpace(r.Context())
 	shown := s.locale().placesPageOf(st, vaults, measured)
 	shown.Measuring = measuring

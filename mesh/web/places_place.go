@@ -44,6 +44,7 @@ func (s *Server) allPlaces(ctx context.Context) ([]storagePlace, control.Status,
 	if err != nil {
 		return nil, st, err
 	}
+	st.Appliances = s.withOwnedRoots(st.Appliances)
 	return placesIn(st, vaults), st, nil
 }
 

@@ -36,6 +36,8 @@ type shownAccess struct {
 	Others         int64    // sessions
 	Hosts          []string // names that the owner has listed
 	MovesTo        string   // URL that is about to replace the present one
+
+	Owner control.Owner
 }
 
 func (s *Server) showAccess(r *http.Request) (any, error) { return s.accessState(r.Context()) }
@@ -49,10 +51,14 @@ func (s *Server) accessState(ctx context.Context) (shownAccess, error) {
 	if err != nil {
 		return shownAccess{}, err
 	}
+	ownership, err := s.API.OwnerStatus(ctx, control.None{})
+	if err != nil {
+		return shownAccess{}, err
+	}
 	shown := shownAccess{
 		WebAccess: access, HasPassword: stored.Password.Hash != nil, IsLocal: isLocal(access.Listen),
 		IsConfigured: s.Settings.Listen != "", OwnCertificate: s.Settings.Certificate != "", Others: s.sessions.CountOthers(sessionOf(ctx)),
-		Hosts: s.listedHosts(),
+		Hosts: s.listedHosts(), Owner: ownership,
 	}
 	if next := s.nextURL.Load(); next != nil {
 		shown.MovesTo = *next
@@ -67,7 +73,7 @@ func (s *Server) logOutOthers(*http.Request) (*form.Form, error) {
 	}}, nil
 }
 
-func (s *Server) changePassword(*http.Request) (*form.Form, error) {
+func (s *Server) changePassword(r *http.Request) (*form.Form, error) {
 	stored, err := s.stored()
 	if err != nil {
 		return nil, err
@@ -94,6 +100,11 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 		Title: "Set a password", Button: "Save password", Fields: []*form.Field{wanted, repeated},
 		Intro: []phrase.Text{"This logs out every browser, including this one. You then log in with the new password."},
 	}
+	result := form.Outcome{Next: "/login"}
+	if isForwarded(r.Context()) {
+		f.Intro = []phrase.Text{phrase.Sprintf("This logs out every browser that has logged in on %s itself.", s.API.Name())}
+		result = form.Done("Saved the password.")
+	}
 	if stored.Password.Hash != nil {
 		f.Title = "Change the password"
 		f.Fields = slices.Insert(f.Fields, 0, &form.Field{
@@ -109,7 +120,7 @@ func (s *Server) changePassword(*http.Request) (*form.Form, error) {
 			}
 		}
 		_, err := s.SetPassword(ctx, req)
-		return form.Outcome{Next: "/login"}, err
+		return result, err
 	}
 	return f, nil
 }
@@ -184,7 +195,7 @@ func parsePort(_, text string) (string, error) {
 // listenWarnings says who loses access with a new address, and how to get it back.
 func (s *Server) listenWarnings(req control.SetWebListen, now shownAccess) ([]phrase.Text, error) {
 	address := req.Listen
-	if address != off && !isLocal(address) && !now.HasPassword {
+	if address != off && !isLocal(address) && !now.HasPassword && !now.Owner.Owned {
 		return nil, problem.Errorf(fail.WebPasswordNeeded(address).Code, "the web UI needs a password first. Set one under Access.")
 	}
 	if err := s.checkListen(address); err != nil {

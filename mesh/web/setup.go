@@ -62,6 +62,7 @@ func (s *Server) setupProgress(ctx context.Context, st control.Status) (setupPro
 	if err != nil {
 		return setupProgress{}, err
 	}
+	st.Appliances = s.withOwnedRoots(st.Appliances)
 	facts := setupFacts{
 		locale: s.locale(), status: st, vaults: vaults,
 		channels: alerts.Channels, restored: restored, skipped: stored.SetupSkipped,

@@ -62,7 +62,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 	family := familyOf(all, of)
 	content := s.openShares.content(r, s.revisionOf(family), func() shareContent { return s.loadShareContent(r, all, family) })
 	shown := sharePageOf(s.locale(), all, of, content)
-	shown.Places = withRemoteLinks(shown.Places, appliances)
+	shown.Places = withRemoteLinks(shown.Places, s.withOwnedRoots(appliances))
 	shown.Space = s.spaceOf(r.Context(), family, shown.Places)
 	shown.Folders = s.foldersOf(of, shown.Places, param(r, sizesParam))
 	shown.RoutineLimit = of.routineLimit()

@@ -79,6 +79,7 @@ type Server struct {
 	openShares openShares
 	searches   fileSearches
 	clicks     clicks
+	visitors   visitors
 
 	mu      sync.Mutex
 	address string // current listen address; empty if not listening
@@ -107,11 +108,13 @@ func New(c Config) *Server {
 // fatal: it is logged, and Link returns it.
 func (s *Server) Run(ctx context.Context) error {
 	s.jobs.watch(ctx.Err)
+	defer s.sessions.Close()
 	defer s.jobs.stop()
 	defer s.searches.stop()
 	defer s.clicks.stop()
 	announce := sync.OnceFunc(func() { close(s.started) })
 	for answer := make(chan error, 1); answer != nil; {
+		hadOwner := s.hasOwner()
 		l, err := s.listen(ctx)
 		if err != nil {
 			s.Log.Warn("cannot start web UI", "why", err)
@@ -122,7 +125,7 @@ func (s *Server) Run(ctx context.Context) error {
 		}
 		announce()
 		answer <- err
-		answer = s.serve(ctx, l)
+		answer = s.serve(ctx, l, err != nil && !hadOwner)
 	}
 	return nil
 }
@@ -138,6 +141,11 @@ func (s *Server) change(change func(*state.Page)) error {
 	})
 }
 
+// hasPassword reports whether a browser can log in without a link.
+func (s *Server) hasPassword(stored state.Page) bool {
+	return stored.Password.Hash != nil || s.hasOwner()
+}
+
 // listen opens the configured address. The listener is nil if the web UI is disabled.
 func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 	set, err := s.stored()
@@ -145,7 +153,7 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 	if err != nil || address == off {
 		return nil, err
 	}
-	if s.Settings.Listen != "" && !isLocal(address) && set.Password.Hash == nil {
+	if s.Settings.Listen != "" && !isLocal(address) && !s.hasPassword(set) {
 		return nil, fail.WebPasswordNeeded(address)
 	}
 	config, err := s.tlsConfig()
@@ -182,8 +190,9 @@ func isLocal(address string) bool {
 }
 
 // serve handles requests until ctx is done or the listen address changes. After a change it
-// returns the channel on which the requester awaits the result.
-func (s *Server) serve(ctx context.Context, l net.Listener) (next chan error) {
+// returns the channel on which the requester awaits the result. With untilOwned, a claim counts as a change, because
+// the configured address may have been waiting for a password.
+func (s *Server) serve(ctx context.Context, l net.Listener, untilOwned bool) (next chan error) {
 	serving, stop := context.WithCancel(ctx)
 	srv := &http.Server{
 		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
@@ -199,8 +208,18 @@ func (s *Server) serve(ctx context.Context, l net.Listener) (next chan error) {
 			}
 		})
 	}
+	owned := make(chan struct{})
+	if untilOwned {
+		g.Go(func() {
+			if s.awaitOwner(serving) {
+				close(owned)
+			}
+		})
+	}
 	select {
 	case <-ctx.Done():
+	case <-owned:
+		next = make(chan error, 1)
 	case next = <-s.moves:
 	}
 	stop() // ends the event streams
@@ -251,7 +270,7 @@ func (s *Server) checkListen(address string) error {
 	if _, _, err := net.SplitHostPort(address); address != off && err != nil {
 		return fail.BadAddress(address)
 	}
-	if address != off && !isLocal(address) && set.Password.Hash == nil {
+	if address != off && !isLocal(address) && !s.hasPassword(set) {
 		return fail.WebPasswordNeeded(address)
 	}
 	return nil

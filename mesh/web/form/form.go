@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"html"
 	"maps"
 	"net/http"
 	"net/url"
@@ -56,10 +57,18 @@ const PreviewedParam = "previewed"
 // PageParam identifies the loaded page that a request was posted from.
 const PageParam = "loaded-page"
 
+// TokenParam proves which appliance's page a request was posted from, in a session that can open several.
+const TokenParam = "page-token"
+
+// HiddenInput returns the markup of a parameter that a form posts.
+func HiddenInput(name, value string) string {
+	return `<input type="hidden" name="` + name + `" value="` + html.EscapeString(value) + `">`
+}
+
 // WithoutBookkeeping returns a copy of values without the parameters that belong to one showing of a form.
 func WithoutBookkeeping(values url.Values) url.Values {
 	values = maps.Clone(values)
-	for _, name := range []string{"preview", "confirmed", PreviewedParam, ShownParam, PageParam} {
+	for _, name := range []string{"preview", "confirmed", PreviewedParam, ShownParam, PageParam, TokenParam} {
 		values.Del(name)
 	}
 	return values
@@ -75,6 +84,7 @@ type Outcome struct {
 	IsWarning bool
 	// Invitation is a line for another appliance. It contains a secret, so a job must not return one.
 	Invitation string
+	Passphrase string // a generated one; a secret like Invitation
 	Next       string // page to show; empty for the one that offered the action
 	LeadsOn    bool   // next is a further step, which the set-up must not skip
 }

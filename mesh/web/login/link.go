@@ -64,7 +64,7 @@ func (s *Sessions[T]) LogInWithLink(secret, name string) (cookie string, err err
 		return "", linkExpired()
 	}
 	s.link = oneTimeLink{}
-	return s.begin(name), nil
+	return s.begin(name, nil), nil
 }
 
 // SetPasswordWithLink is like LogInWithLink for a PasswordLink, and calls SetPassword first. An unacceptable password leaves
@@ -81,7 +81,7 @@ func (s *Sessions[T]) SetPasswordWithLink(secret, password, name string) (cookie
 	if err := s.setPassword(password); err != nil {
 		return "", err
 	}
-	return s.begin(name), nil
+	return s.begin(name, nil), nil
 }
 
 func linkExpired() error { return problem.Usage("this link has expired or was already used.") }

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -76,38 +77,56 @@ func digest(password string, salt []byte) []byte {
 	return argon2.IDKey([]byte(password), salt, argonPasses, argonMemory, 1, sha256.Size)
 }
 
-// LogInWithPassword begins a session with the given name, and returns its cookie.
-func (s *Sessions[T]) LogInWithPassword(password, name string) (cookie string, err error) {
+// LogInWithPassword begins a session for the password, or one with a key for the owner's passphrase. name returns its name.
+func (s *Sessions[T]) LogInWithPassword(password string, unlock Unlocker, name func(hasKey bool) string) (cookie string, err error) {
 	s.credentials.Lock()
 	defer s.credentials.Unlock()
-	if err := s.checkPassword(password); err != nil {
+	var key Key
+	err = s.attempt("password", func() error {
+		if key, err = unlock(password); !errors.Is(err, ErrWrong) {
+			return err
+		}
+		return s.comparePassword(password)
+	})
+	if err != nil {
 		return "", err
 	}
-	return s.begin(name), nil
+	return s.begin(name(key != nil), key), nil
 }
 
 // CheckPassword compares password with the stored one. Attempts back off after a failure.
 func (s *Sessions[T]) CheckPassword(password string) error {
 	s.credentials.Lock()
 	defer s.credentials.Unlock()
-	return s.checkPassword(password)
+	return s.attempt("password", func() error { return s.comparePassword(password) })
 }
 
-func (s *Sessions[T]) checkPassword(password string) error {
-	if wait := time.Until(s.nextAttempt); wait > 0 {
-		return problem.Usage("too many wrong passwords. Try again in %s.", quantity.Duration(wait.Truncate(time.Second)+time.Second))
-	}
+func (s *Sessions[T]) comparePassword(password string) error {
 	me, err := state.Read(s.store, (*state.Tx).Appliance)
 	if err != nil {
 		return fmt.Errorf("read web UI password: %w", err)
 	}
 	stored := me.Page.Password
-	if stored.Hash != nil && subtle.ConstantTimeCompare(digest(password, stored.Salt), stored.Hash) == 1 {
+	if stored.Hash == nil || subtle.ConstantTimeCompare(digest(password, stored.Salt), stored.Hash) == 0 {
+		return ErrWrong
+	}
+	return nil
+}
+
+// attempt calls check, unless the last one has returned ErrWrong too recently. what names the input. The caller holds s.credentials.
+func (s *Sessions[T]) attempt(what string, check func() error) error {
+	if wait := time.Until(s.nextAttempt); wait > 0 {
+		return problem.Usage("too many wrong %ss. Try again in %s.", what, quantity.Duration(wait.Truncate(time.Second)+time.Second))
+	}
+	err := check()
+	if err == nil {
 		s.wrong = 0
-		return nil
+	}
+	if !errors.Is(err, ErrWrong) {
+		return err
 	}
 	pause := min(minDelay<<min(s.wrong, 10), maxDelay)
 	s.wrong++
 	s.nextAttempt = time.Now().Add(pause)
-	return problem.Usage("wrong password. Try again in %s.", quantity.Duration(pause))
+	return problem.Usage("wrong %s. Try again in %s.", what, quantity.Duration(pause))
 }

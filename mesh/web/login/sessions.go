@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"btrmesh/internal/wallclock"
@@ -26,8 +27,12 @@ type Session[T any] struct {
 	Name string // login method and client address, for the log
 	Data T      // the caller's state for this browser, which is not stored
 
-	used  time.Time // time of the last request; guarded by Sessions.mu
-	saved time.Time // the stored value of used; guarded by Sessions.mu
+	used   time.Time   // time of the last request; guarded by Sessions.mu
+	saved  time.Time   // the stored value of used; guarded by Sessions.mu
+	expiry *time.Timer // closes the key of an idle session; nil without a key; guarded by Sessions.mu
+
+	key      atomic.Pointer[heldKey] // may be nil
+	rekeying atomic.Int32            // running calls of Rekey
 }
 
 // cookieHash identifies a session. Only the browser keeps the cookie itself.
@@ -35,8 +40,8 @@ type cookieHash = [sha256.Size]byte
 
 func hashCookie(cookie string) cookieHash { return sha256.Sum256([]byte(cookie)) }
 
-// Sessions holds the login state. The open sessions are also stored, so that a page stays open while the daemon restarts.
-// It is safe for concurrent use.
+// Sessions holds the login state. The sessions without a Key are also stored, so that a page stays open while the daemon
+// restarts. It is safe for concurrent use.
 type Sessions[T any] struct {
 	now   func() time.Time // the wall clock, for stored times; those in memory are monotonic
 	store *state.Store
@@ -80,35 +85,75 @@ func (s *Sessions[T]) records() (list []state.WebSession) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for hash, one := range s.open {
-		list = append(list, state.WebSession{Hash: hash, Name: one.Name, Used: wallclock.FromMonotonic(one.used, s.now())})
+		if one.Key() == nil {
+			list = append(list, state.WebSession{Hash: hash, Name: one.Name, Used: wallclock.FromMonotonic(one.used, s.now())})
+		}
 	}
 	return list
 }
 
-// begin starts a session and returns the value for its cookie.
-func (s *Sessions[T]) begin(name string) (cookie string) {
+// begin starts a session and returns the value for its cookie. key may be nil.
+func (s *Sessions[T]) begin(name string, key Key) (cookie string) {
 	cookie = rand.Text()
+	one := &Session[T]{Name: name, used: time.Now(), saved: time.Now()}
+	var idlest *Session[T]
 	s.mu.Lock()
 	if len(s.open) >= maxSessions {
-		byUse := func(a, b cookieHash) int { return s.open[a].used.Compare(s.open[b].used) }
-		delete(s.open, slices.MinFunc(slices.Collect(maps.Keys(s.open)), byUse))
+		idlest = slices.MinFunc(slices.Collect(maps.Values(s.open)), func(a, b *Session[T]) int { return a.used.Compare(b.used) })
 	}
-	s.open[hashCookie(cookie)] = &Session[T]{Name: name, used: time.Now(), saved: time.Now()}
+	s.open[hashCookie(cookie)] = one
+	if key != nil {
+		s.hold(one, key)
+	}
 	s.mu.Unlock()
+	s.remove(func(other *Session[T]) bool { return other == idlest })
 	if err := s.save(); err != nil {
 		s.log.Warn("web UI session will not survive a restart", "err", err)
 	}
 	return cookie
 }
 
-// Find returns the session for a cookie, or nil if it is unknown or expired.
-func (s *Sessions[T]) Find(cookie string) *Session[T] {
+// remove forgets the sessions that ends selects, and closes their keys. It calls ends with s.mu held.
+func (s *Sessions[T]) remove(ends func(*Session[T]) bool) {
+	var keys []Key
 	s.mu.Lock()
-	maps.DeleteFunc(s.open, func(_ cookieHash, one *Session[T]) bool { return time.Since(one.used) > sessionTimeout })
+	for hash, one := range s.open {
+		if !ends(one) {
+			continue
+		}
+		delete(s.open, hash)
+		if key := one.Key(); key != nil {
+			one.expiry.Stop()
+			keys = append(keys, key)
+		}
+	}
+	s.mu.Unlock()
+	for _, key := range keys {
+		key.Close()
+	}
+}
+
+// Find returns the session for a cookie, or nil if it is unknown or has ended.
+func (s *Sessions[T]) Find(cookie string) *Session[T] {
+	s.remove(func(one *Session[T]) bool { return time.Since(one.used) > sessionTimeout })
+	one := s.use(cookie)
+	if one != nil && one.hasFormerKey() {
+		s.remove(func(other *Session[T]) bool { return other == one })
+		return nil
+	}
+	return one
+}
+
+// use returns the session for a cookie, or nil, and postpones its expiry.
+func (s *Sessions[T]) use(cookie string) *Session[T] {
+	s.mu.Lock()
 	one := s.open[hashCookie(cookie)]
-	isDue := one != nil && time.Since(one.saved) > sessionRenewal
+	isDue := one != nil && one.Key() == nil && time.Since(one.saved) > sessionRenewal
 	if one != nil {
 		one.used = time.Now()
+	}
+	if one != nil && one.expiry != nil {
+		one.expiry.Reset(sessionTimeout)
 	}
 	if isDue {
 		one.saved = one.used
@@ -137,9 +182,7 @@ func (s *Sessions[T]) CountOthers(own *Session[T]) (count int64) {
 
 // End closes a session. After an error it would open again at a restart.
 func (s *Sessions[T]) End(own *Session[T]) error {
-	s.mu.Lock()
-	maps.DeleteFunc(s.open, func(_ cookieHash, one *Session[T]) bool { return one == own })
-	s.mu.Unlock()
+	s.remove(func(one *Session[T]) bool { return one == own })
 	return s.save()
 }
 
@@ -154,7 +197,5 @@ func (s *Sessions[T]) EndOthers(own *Session[T]) error {
 // revoke forgets the link and all sessions but kept, which may be nil. The caller holds s.credentials.
 func (s *Sessions[T]) revoke(kept *Session[T]) {
 	s.link = oneTimeLink{}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.open, func(_ cookieHash, one *Session[T]) bool { return one != kept })
+	s.remove(func(one *Session[T]) bool { return one != kept })
 }

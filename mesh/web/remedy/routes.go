@@ -102,6 +102,8 @@ var routes = []route{
 	{hint.WebPassword, "Open Access", "/access"},
 	{hint.WebSetup, "Open Access", "/access"},
 	{hint.WebURL, "Open Access", "/access"},
+	{hint.OwnerStatus, "Open Access", "/access"},
+	{hint.OwnerClaim, "Claim the appliance…", "/access?do=claim&receive_into={receive-into}"},
 
 	{hint.ApplianceKeep, "Keep the appliance…", "/appliances?do=keep&appliance={1}"},
 	{hint.ApplianceRemove.Switch("--forget"), "Forget the appliance…", "/?do=forget-appliance&appliance={1}"},
