@@ -28,13 +28,17 @@ const (
 
 var postingForm = regexp.MustCompile(`<form [^>]*method="post"[^>]*>`)
 
-// markForms adds the ID of a loaded page, and its token if it has one, to each of its forms that posts. Neither may contain "$".
+// markForms adds the ID of a loaded page, and its token if it has one, to each of its forms that posts. Neither may need escaping.
 func markForms(page []byte, id, token string) []byte {
-	inputs := form.HiddenInput(form.PageParam, id)
+	inputs := hiddenInput(form.PageParam, id)
 	if token != "" {
-		inputs += form.HiddenInput(form.TokenParam, token)
+		inputs += hiddenInput(form.TokenParam, token)
 	}
 	return postingForm.ReplaceAll(page, []byte("${0}"+inputs))
+}
+
+func hiddenInput(name, value string) string {
+	return `<input type="hidden" name="` + name + `" value="` + value + `">`
 }
 
 // click is the response to a posted form. It is an http.ResponseWriter.

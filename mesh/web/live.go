@@ -56,6 +56,7 @@ func isLiveUpdate(r *http.Request) bool { return r.Context().Value(liveUpdateKey
 // may be waiting for the same result.
 func (s *Server) rendering(r *http.Request, page string) (rendering, error) {
 	r = r.Clone(context.WithValue(context.WithoutCancel(r.Context()), liveUpdateKey{}, true))
+	r.Form = nil // it has the parameters of the stream
 	var err error
 	if r.URL, err = url.Parse(page); err != nil {
 		return rendering{}, err

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/web/form"
 	"btrmesh/mesh/web/proxy"
 	"btrmesh/state"
 )
@@ -128,7 +129,7 @@ func (s *Server) forwardTo(peer state.Peer, others []state.Peer) http.HandlerFun
 		key := keyOf(one)
 		err := proxy.Appliance{
 			Name: peer.Name, BasePath: s.Settings.BasePath, Transport: key.Transport(peer), IsSecret: key.Matches,
-			Visitor: one.Token("visitor " + peer.ID.String()), Token: formToken(r.Context(), peer.ID),
+			Visitor: one.Token("visitor " + peer.ID.String()), Token: formToken(r.Context(), peer.ID), TokenParam: form.TokenParam,
 			IsLoggedIn: func() bool { return s.findSession(r) != nil },
 			Head: func(w io.Writer, title string) error {
 				return s.templates()["frame"].ExecuteTemplate(w, "far-head", farHead{title, s.switcher(peer.Name, others)})

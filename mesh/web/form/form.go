@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"html"
 	"maps"
 	"net/http"
 	"net/url"
@@ -59,11 +58,6 @@ const PageParam = "loaded-page"
 
 // TokenParam proves which appliance's page a request was posted from, in a session that can open several.
 const TokenParam = "page-token"
-
-// HiddenInput returns the markup of a parameter that a form posts.
-func HiddenInput(name, value string) string {
-	return `<input type="hidden" name="` + name + `" value="` + html.EscapeString(value) + `">`
-}
 
 // WithoutBookkeeping returns a copy of values without the parameters that belong to one showing of a form.
 func WithoutBookkeeping(values url.Values) url.Values {

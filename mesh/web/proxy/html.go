@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"golang.org/x/net/html"
-
-	"btrmesh/mesh/web/form"
 )
 
 // maxTokenBytes limits one tag or text. The longest is the preview of a text file.
@@ -119,7 +117,8 @@ func (f filter) startTag(far html.Token) string {
 	case tag.Data == "input":
 		tag.Attr = withoutAutofill(tag.Attr)
 	case tag.Data == "form" && has(tag.Attr, "method", "post"):
-		return tag.String() + form.HiddenInput(form.TokenParam, f.Token)
+		token := []html.Attribute{{Key: "type", Val: "hidden"}, {Key: "name", Val: f.TokenParam}, {Key: "value", Val: f.Token}}
+		return tag.String() + html.Token{Type: html.StartTagToken, Data: "input", Attr: token}.String()
 	}
 	return tag.String()
 }

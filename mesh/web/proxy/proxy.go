@@ -12,8 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-
-	"btrmesh/mesh/web/form"
 )
 
 // Path is the part of a URL between the base path and the name of an appliance.
@@ -38,7 +36,9 @@ type Appliance struct {
 	BasePath  string // of the local web UI
 	Transport http.RoundTripper
 	Visitor   string // see VisitorHeader
-	Token     string // is added to each form that posts, and is not forwarded; the caller checks it
+
+	// Token is added to each form that posts, as the parameter TokenParam. The caller checks it, and it is not forwarded.
+	Token, TokenParam string
 
 	// IsSecret reports whether a text must not reach the appliance.
 	IsSecret func(text string) bool
@@ -79,8 +79,8 @@ func (a Appliance) request(r *http.Request) (*http.Request, error) {
 	if a.hasSecret(r.Form) {
 		return nil, ErrSecret
 	}
-	target := url.URL{Scheme: "https", Host: a.Name, Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: withoutToken(r.URL.Query())}
-	request, err := http.NewRequestWithContext(r.Context(), r.Method, target.String(), strings.NewReader(withoutToken(r.PostForm)))
+	target := url.URL{Scheme: "https", Host: a.Name, Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: a.withoutToken(r.URL.Query())}
+	request, err := http.NewRequestWithContext(r.Context(), r.Method, target.String(), strings.NewReader(a.withoutToken(r.PostForm)))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRequest, err)
 	}
@@ -109,9 +109,9 @@ func (a Appliance) hasSecret(fields url.Values) bool {
 	return false
 }
 
-func withoutToken(fields url.Values) string {
+func (a Appliance) withoutToken(fields url.Values) string {
 	fields = fields.Clone()
-	fields.Del(form.TokenParam)
+	fields.Del(a.TokenParam)
 	return fields.Encode()
 }
 

@@ -34,7 +34,7 @@ func (f farSide) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func nasB(far farSide) Appliance {
 	return Appliance{
-		Name: "nas-b", BasePath: "/base", Transport: far, Visitor: "VISITOR", Token: "TOKEN",
+		Name: "nas-b", BasePath: "/base", Transport: far, Visitor: "VISITOR", Token: "TOKEN", TokenParam: "page-token",
 		IsSecret:   func(text string) bool { return strings.TrimSpace(text) == passphrase },
 		IsLoggedIn: func() bool { return true },
 		Head: func(w io.Writer, title string) error {
