@@ -23,7 +23,7 @@ const hostilePage = `<body><main><h1>Hostile</h1>
 <svg><a href="javascript:fetch('/escape')"><image href="/../../escape"/></a><style><img src=x onerror="fetch('/escape')"></style></svg>
 <form id="patched" method="post"><input type="password" name="p" autocomplete="current-password"></form>
 <form method="post" action="/../../escape" data-preview><label>Field <input name="action" value="/escape"></label><button formaction="//escape/">Send</button></form>
-<p id="preview"></p><span id="live" data-events="/events"></span></main></article><nav class="switcher">fake</nav>`
+<p id="preview"></p><span id="live" data-events="/events"></span></main></far-page><nav class="switcher">fake</nav>`
 
 // hostilePatch poses as the attributes of its form, which the filter has never seen as such.
 const hostilePatch = `<form id="patched" method="post"><input id="attributes" name="action" value="/escape"><input id="attributes">Patched</form>`
@@ -56,7 +56,7 @@ func serveHostile(t *testing.T) (address string, escapes func() []string) {
 		Name: "nas-b", Transport: hostileAppliance{}, Token: "token", TokenParam: "page-token",
 		IsSecret: func(string) bool { return false }, IsLoggedIn: func() bool { return true },
 		Head: func(w io.Writer, _ string) error {
-			_, err := io.WriteString(w, `<!doctype html><link rel="icon" href="/icon.svg"><script src="/live.js" defer></script><body><article>`)
+			_, err := io.WriteString(w, `<!doctype html><link rel="icon" href="/icon.svg"><script src="/live.js" defer></script><body><far-page>`)
 			return err
 		},
 	}
@@ -88,7 +88,7 @@ func TestHostileAppliance_StaysUnderItsPrefix(t *testing.T) {
 	page.waitForText("Patched")
 	page.set("Field", "changed")
 	page.waitForText("Answered")
-	const loot = `[document.cookie, ...document.querySelectorAll("article :is(script, iframe, .switcher, [type=password], [action]), article + *")].join("")`
+	const loot = `[document.cookie, ...document.querySelectorAll("far-page :is(script, iframe, .switcher, [type=password], [action]), far-page + *")].join("")`
 	if got := evaluate[string](page, loot); got != "" {
 		t.Errorf("the page has planted %s", got)
 	}

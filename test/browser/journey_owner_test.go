@@ -2,7 +2,13 @@
 
 package browser
 
-import "testing"
+import (
+	"context"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+)
 
 //test:full
 func TestJourney_OneLogin(t *testing.T) {
@@ -83,4 +89,22 @@ func playOneLogin(t *testing.T, checkPage pageCheck) {
 	checkPage(owner, "owner-access")
 	owner.click("Switch to nas-b", "Log out")
 	owner.waitForText("The owner's passphrase works too")
+}
+
+func TestWebListen_OwnerCountsAsPassword(t *testing.T) {
+	nas, laptop := newHomeNetwork(t)
+	a := nas.startWith(t, "nas-a", ":7945", `web.listen = "`+nas.address+`:8485"`)
+	a.wantRefusal(t, "password", "web", "url")
+	socket := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", a.Socket())
+	}}
+	answer, err := (&http.Client{Transport: socket}).Post("http://btrmesh/v1/owner/claim", "application/json", strings.NewReader("{}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	check(t, answer.Body.Close())
+	if answer.StatusCode != http.StatusOK {
+		t.Fatalf("the claim gets %s", answer.Status)
+	}
+	eventually(t, "the web UI listens", func() bool { return laptop.reaches(nas, "8485") })
 }

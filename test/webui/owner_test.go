@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"golang.org/x/net/html"
+
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -249,7 +252,7 @@ func TestWeb_NoLinkChangesAnything(t *testing.T) {
 		time.Sleep(time.Minute)
 		describe := func() (text string) {
 			for _, m := range []*meshtest.Member{a, b} {
-				for _, path := range []string{"/v1/export", "/v1/owner", "/v1/invites"} {
+				for _, path := range []string{"/v1/export", "/v1/owner", "/v1/pair/invites"} {
 					answer := m.Request(control.Change, http.MethodGet, path, "")
 					if answer.Code != http.StatusOK {
 						a.T.Fatalf("%s: status %d", path, answer.Code)
@@ -271,4 +274,46 @@ func TestWeb_NoLinkChangesAnything(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestOwner_ForwardedPagesAreComplete compares the tags and attributes of real pages with those that pass the filter.
+//
+//test:full
+func TestOwner_ForwardedPagesAreComplete(t *testing.T) {
+	withPopulatedPages(t, func(a, b *meshtest.Browser) {
+		passphrase := claim(a.Member, b.Member)
+		direct, visitor := logInWith(a.Member, passphrase), logInWith(b.Member, passphrase)
+		for _, path := range []string{
+			"/", "/shares", "/shares/tank:photos", "/snapshots?share=tank:photos", "/places", "/places/nas-b", "/pools", "/appliances",
+			"/activity", "/send", "/send?do=add", "/tasks/photos-nas-b", "/tasks/photos-nas-b/runs/1", "/policies", "/alerts", "/setup",
+		} {
+			want := outline(a.T, direct.Get(path).Body.String())
+			if diff := cmp.Diff(want, outline(a.T, visitor.Get("/on/nas-a"+path).Body.String())); diff != "" {
+				a.T.Errorf("%s differs when it is forwarded:\n%s", path, diff)
+			}
+		}
+	})
+}
+
+// outline lists the elements and the names of their attributes in the main part of a page, but no hidden inputs.
+func outline(t *testing.T, page string) (list []string) {
+	t.Helper()
+	_, page, _ = strings.Cut(page, `<main id="main">`)
+	page, _, _ = strings.Cut(page, "</main>")
+	root, err := html.Parse(strings.NewReader(page))
+	if err != nil || page == "" {
+		t.Fatalf("%q: %v", page, err)
+	}
+	for n := range root.Descendants() {
+		if n.Type != html.ElementNode || attr(n, "type") == "hidden" {
+			continue
+		}
+		list = append(list, n.Data)
+		for _, a := range n.Attr {
+			if a.Key != "autocomplete" {
+				list = append(list, n.Data+" "+a.Key)
+			}
+		}
+	}
+	return list
 }

@@ -13,7 +13,7 @@ import (
 const maxTokenBytes = 2 << 20
 
 const (
-	pageEnd = "</article>\n</body>\n</html>\n"
+	pageEnd = "</far-page>\n</body>\n</html>\n"
 	titleID = "title"
 )
 

@@ -44,7 +44,7 @@ type Appliance struct {
 	IsSecret func(text string) bool
 	// IsLoggedIn is asked before each live update.
 	IsLoggedIn func() bool
-	// Head writes the local start of a page. It must leave open only body and an article, which no far tag can close.
+	// Head writes the local start of a page. It must leave open only body and a far-page element, which no far tag can close.
 	Head func(w io.Writer, title string) error
 }
 

@@ -75,7 +75,7 @@ func TestFilter_Markup(t *testing.T) {
 		`<script>x()</script><style>*{}</style><!-- <b> -->`:                ``,
 		`<meta http-equiv="refresh" content="0;/"><base href="/"><link>`:    ``,
 		`<iframe src="/"><b></iframe><object data="/"></object><embed>`:     `&lt;b&gt;`,
-		`</article></body><nav class="x switcher" id="title" popover>`:      `<nav>`,
+		`</far-page></body><nav class="x switcher" id="title" popover>`:     `<nav>`,
 		`<svg><foreignObject><image href="/x"/><set to="x"/><use href=/x>`:  `<svg><use>`,
 		`<use href="#i-nas"/><rect fill="url(/x)"/><rect fill="url(#a)"/>`:  `<use href="#i-nas"/><rect/><rect fill="url(#a)"/>`,
 		`<svg><title><img src=x onerror=x()></title>`:                       `<svg><title>&lt;img src=x onerror=x()&gt;</title>`,
@@ -123,7 +123,7 @@ func TestFilter_ReplacesTheFarBasePath(t *testing.T) {
 }
 
 func TestFilter_PassesEveryTemplate(t *testing.T) {
-	local := setOf(`html head meta link script body article defs pattern marker symbol
+	local := setOf(`html head meta link script body far-page defs pattern marker symbol
 		lang charset content defer autocomplete patternunits patterntransform refx refy markerwidth markerheight orient`)
 	special := setOf("href action formaction src data-events fill marker-start marker-end name type rel id class")
 	names, err := filepath.Glob("../templates/*.html")
