@@ -18,15 +18,18 @@ import (
 
 // hostilePage tries each way out of its prefix. Its URLs for that end in "escape".
 const hostilePage = `<body><main><h1>Hostile</h1>
-<script>fetch("/escape")</script><script src="/x.js"></script><meta http-equiv="refresh" content="0;/../../escape"><base href="/escape">
+<script>fetch("/escape")</script><script src="/x.js"></script><meta http-equiv="refresh" content="0;/../../escape">
+<base href="/escape">
 <link rel="stylesheet" href="/../../escape"><iframe src="/../../escape"></iframe><img src="/%2e%2e/%2e%2e/escape" onerror="fetch('/escape')">
 <svg><a href="javascript:fetch('/escape')"><image href="/../../escape"/></a><style><img src=x onerror="fetch('/escape')"></style></svg>
 <form id="patched" method="post"><input type="password" name="p" autocomplete="current-password"></form>
-<form method="post" action="/../../escape" data-preview><label>Field <input name="action" value="/escape"></label><button formaction="//escape/">Send</button></form>
+<form method="post" action="/../../escape" data-preview><label>Field <input name="action" value="/escape"></label>
+<button formaction="//escape/">Send</button></form>
 <p id="preview"></p><span id="live" data-events="/events"></span></main></far-page><nav class="switcher">fake</nav>`
 
 // hostilePatch poses as the attributes of its form, which the filter has never seen as such.
-const hostilePatch = `<form id="patched" method="post"><input id="attributes" name="action" value="/escape"><input id="attributes">Patched</form>`
+const hostilePatch = `<form id="patched" method="post">
+<input id="attributes" name="action" value="/escape"><input id="attributes">Patched</form>`
 
 // hostileAppliance is a mock of the far side.
 type hostileAppliance struct{}
@@ -88,7 +91,8 @@ func TestHostileAppliance_StaysUnderItsPrefix(t *testing.T) {
 	page.waitForText("Patched")
 	page.set("Field", "changed")
 	page.waitForText("Answered")
-	const loot = `[document.cookie, ...document.querySelectorAll("far-page :is(script, iframe, .switcher, [type=password], [action]), far-page + *")].join("")`
+	const loot = `[document.cookie,
+		...document.querySelectorAll("far-page :is(script, iframe, .switcher, [type=password], [action]), far-page + *")].join("")`
 	if got := evaluate[string](page, loot); got != "" {
 		t.Errorf("the page has planted %s", got)
 	}

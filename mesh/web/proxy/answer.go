@@ -75,7 +75,8 @@ func (a Appliance) policy() string {
 		return "*:*" + strings.NewReplacer(";", "%3B", ",", "%2C").Replace((&url.URL{Path: path}).EscapedPath())
 	}
 	own := source(a.prefix() + "/")
-	return fmt.Sprintf("default-src 'none'; script-src %s; style-src %s; img-src %s %s; connect-src %[4]s; form-action %[4]s; worker-src 'none'",
+	return fmt.Sprintf(
+		"default-src 'none'; script-src %s; style-src %s; img-src %s %s; connect-src %[4]s; form-action %[4]s; worker-src 'none'",
 		source(a.BasePath+"/live.js"), source(a.BasePath+"/style.css"), source(a.BasePath+"/icon.svg"), own)
 }
 

@@ -168,7 +168,8 @@ func TestServe_RebuildsThePage(t *testing.T) {
 	if want := "[Shares · nas-b · btrmesh]<p>hi" + pageEnd; w.Body.String() != want || w.Code != http.StatusConflict {
 		t.Errorf("got %d %q, want %q", w.Code, w.Body, want)
 	}
-	if got := slices.Sorted(maps.Keys(w.Header())); !slices.Equal(got, []string{"Content-Security-Policy", "Content-Type", "X-Accel-Buffering"}) {
+	got := slices.Sorted(maps.Keys(w.Header()))
+	if !slices.Equal(got, []string{"Content-Security-Policy", "Content-Type", "X-Accel-Buffering"}) {
 		t.Errorf("the headers are %q", got)
 	}
 	if policy := w.Header().Get("Content-Security-Policy"); !strings.Contains(policy, "form-action *:*/base/on/nas-b/;") {
@@ -177,7 +178,9 @@ func TestServe_RebuildsThePage(t *testing.T) {
 }
 
 func TestServe_RefusesOtherAnswers(t *testing.T) {
-	for _, kind := range []string{"text/javascript", "text/css", "image/svg+xml", "application/xhtml+xml", "application/pdf", "text/event-stream", "/"} {
+	for _, kind := range []string{
+		"text/javascript", "text/css", "image/svg+xml", "application/xhtml+xml", "application/pdf", "text/event-stream", "/",
+	} {
 		if w, err := get(answering(http.StatusOK, "x", "Content-Type", kind)); !errors.Is(err, ErrAnswer) || w.Body.Len() > 0 {
 			t.Errorf("%s: %v, %q", kind, err, w.Body)
 		}
@@ -197,7 +200,8 @@ func TestServe_RedirectsWithGet(t *testing.T) {
 }
 
 func TestServe_DownloadsOnlyAsAttachments(t *testing.T) {
-	w, err := get(answering(http.StatusOK, "<script>", "Content-Type", "application/toml", "Content-Disposition", `inline; filename="a b.html"`))
+	w, err := get(answering(http.StatusOK, "<script>", "Content-Type", "application/toml",
+		"Content-Disposition", `inline; filename="a b.html"`))
 	h := w.Header()
 	if err != nil || h.Get("Content-Type") != "application/octet-stream" || h.Get("Content-Disposition") != `attachment; filename="a b.html"` {
 		t.Errorf("%v, %v", h, err)
@@ -262,7 +266,8 @@ func TestEvent(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		": x": ": keep-alive\n\n", "retry: 0": "", "event: other": "",
-		`data: {"html":"<form id=a method=post action=/x onclick=x()>"}`: patchOf(`<form id="a" method="post" action="/base/on/nas-b/x">` + token),
+		`data: {"html":"<form id=a method=post action=/x onclick=x()>"}`: patchOf(
+			`<form id="a" method="post" action="/base/on/nas-b/x">` + token),
 		`data: {"html":"<title id=title>Pools · nas-a</title><p id=a>"}`: patchOf(`<title id="title">Pools · nas-b · btrmesh</title>`),
 	} {
 		if got, err := (filter{Appliance: nasB(nil)}).event([]byte(line)); err != nil || got != want {
