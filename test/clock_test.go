@@ -69,8 +69,10 @@ var systemClockUsers = map[string][]string{
 	"start.go":                          {"Run"},       // supplies the clock of the node
 	"web/live.go":                       {"events"},
 	"web/login/link.go":                 {"kindFor", "NewLink"},
-	"web/login/password.go":             {"checkPassword"},
-	"web/login/sessions.go":             {"begin", "Find", "CountOthers"},
+	"web/login/password.go":             {"attempt"},
+	"web/login/sessions.go":             {"begin", "Find", "use", "CountOthers"},
+	"web/owner_visitors.go":             {"find"},
+	"web/proxy/events.go":               {"events"},
 	"web/shares_cache.go":               {"content"},
 	"web/shares_found_search.go":        {"searchFiles", "open"},
 }

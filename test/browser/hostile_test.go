@@ -20,7 +20,8 @@ import (
 const hostilePage = `<body><main><h1>Hostile</h1>
 <script>fetch("/escape")</script><script src="/x.js"></script><meta http-equiv="refresh" content="0;/../../escape">
 <base href="/escape">
-<link rel="stylesheet" href="/../../escape"><iframe src="/../../escape"></iframe><img src="/%2e%2e/%2e%2e/escape" onerror="fetch('/escape')">
+<link rel="stylesheet" href="/../../escape"><iframe src="/../../escape"></iframe>
+<img src="/%2e%2e/%2e%2e/escape" onerror="fetch('/escape')">
 <svg><a href="javascript:fetch('/escape')"><image href="/../../escape"/></a><style><img src=x onerror="fetch('/escape')"></style></svg>
 <form id="patched" method="post"><input type="password" name="p" autocomplete="current-password"></form>
 <form method="post" action="/../../escape" data-preview><label>Field <input name="action" value="/escape"></label>
