@@ -134,6 +134,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 		n.services.Catalog.Mounted(pool)
 		n.services.Target.SettlePool(ctx, pool)
 		n.services.Holders.SweepVisits(ctx, pool)
+		n.services.Policies.Backfill.Sweep(ctx, pool)
 	}
 	n.pools.Meant = n.referencedPools
 	n.pools.Targets = n.targetPools

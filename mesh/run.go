@@ -55,6 +55,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(warning.Interval, "conditions", n.services.Warnings.Poll), n.services.Warnings.FollowChanges, n.services.Inventory.Watch,
 		n.followLimits,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
+		n.services.Policies.MoveHistories,
 		n.periodic(10*time.Second, "failovers", n.services.Tasks.ResumeSuperseded),
 		n.periodic(policy.Interval, "relays", n.services.Tasks.FollowParts),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),

@@ -38,7 +38,7 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 		n.services.Space.Outdate()
 	}
 	if rec.Side == state.Send && rec.State == state.Done && rec.Kind != state.Unchanged {
-		if err := n.services.Policies.NoteCopy(rec.Task); err != nil {
+		if err := n.services.Policies.NoteCopy(rec); err != nil {
 			n.log.Warn("drain not continued", "err", err)
 		}
 	}

@@ -3,6 +3,7 @@ package state
 import (
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/bandwidth"
 )
@@ -25,6 +26,8 @@ type Peer struct {
 	Draining bool `cbor:"20,keyasint,omitzero"` // this appliance moves its copies away from the peer
 	// Successor is the appliance that the owner chose for the copies of a drained or replaced peer. It may be zero.
 	Successor certs.ID `cbor:"21,keyasint,omitzero"`
+	// MovedHistories lists the replicas on a drained peer whose history another holder has got.
+	MovedHistories []MovedHistory `cbor:"22,keyasint,omitzero"`
 
 	Trust Trust `cbor:"30,keyasint,omitzero"`
 	// NamedByRecovery means that tasks and policies name the peer only on the word of a holder, so they
@@ -33,6 +36,15 @@ type Peer struct {
 	// PredatesTrust means that the peer was a member under a release without trust, and has not been asked for its
 	// grants since.
 	PredatesTrust bool `cbor:"32,keyasint,omitzero"`
+}
+
+// MovedHistory records that a task's replica has got the history of another. The disks cannot tell, because retention
+// then thins only the new one.
+type MovedHistory struct {
+	Pool    btrfs.UUID `cbor:"1,keyasint,omitzero"` // of the old replica
+	Replica string     `cbor:"2,keyasint,omitzero"`
+	Newest  btrfs.UUID `cbor:"3,keyasint,omitzero"` // its newest snapshot at the time
+	Task    string     `cbor:"4,keyasint,omitzero"`
 }
 
 // Limit returns the bandwidth limit for all transfers with the peer.

@@ -27,6 +27,8 @@ const (
 	binLabel       = "deleted-"
 	partialBatch   = ".partial"
 	bytesAttribute = "user.btrmesh.bytes" // of a bin, in decimal
+	// insertedAttribute has Bin.InsertedBytes in the same form.
+	insertedAttribute = "user.btrmesh.inserted"
 )
 
 // Bin holds files that a share has lost. Each of its directories is a batch, with the files that one snapshot was the last to have.
@@ -35,6 +37,9 @@ type Bin struct {
 	ID    uint64     // of its subvolume; 0 in a vault
 	UUID  btrfs.UUID // like Received.UUID
 	Bytes int64      // of its files; 0 in a vault
+
+	// InsertedBytes are those of Bytes that came from another holder. They share no data with the snapshots.
+	InsertedBytes int64
 
 	name string
 }
@@ -102,13 +107,16 @@ func readBin(dir *os.File, name string) (_ Bin, isBin bool, _ error) {
 	if errors.Is(err, btrfs.ErrNotSubvolume) { // the placeholder in a snapshot of the whole pool
 		return Bin{}, false, nil
 	}
-	return Bin{Day: day, ID: info.ID, UUID: info.UUID, Bytes: binBytes(root), name: name}, err == nil, err
+	bin := Bin{Day: day, ID: info.ID, UUID: info.UUID, name: name}
+	bin.Bytes = binBytes(root, bytesAttribute)
+	bin.InsertedBytes = binBytes(root, insertedAttribute)
+	return bin, err == nil, err
 }
 
-// binBytes returns 0 for a bin whose first batch is unfinished.
-func binBytes(bin *os.File) int64 {
+// binBytes returns 0 for a missing attribute, as in a bin whose first batch is unfinished.
+func binBytes(bin *os.File, attribute string) int64 {
 	var text [20]byte
-	n, _ := unix.Fgetxattr(int(bin.Fd()), bytesAttribute, text[:])
+	n, _ := unix.Fgetxattr(int(bin.Fd()), attribute, text[:])
 	bytes, _ := strconv.ParseInt(string(text[:max(n, 0)]), 10, 64)
 	return bytes
 }
@@ -164,7 +172,7 @@ func (t *Target) SaveDeleted(ctx context.Context, replica Replica, batch Batch) 
 	if err != nil {
 		return fmt.Errorf("finish a batch: %w", err)
 	}
-	return unix.Fsetxattr(int(bin.Fd()), bytesAttribute, strconv.AppendInt(nil, binBytes(bin)+bytes, 10), 0)
+	return unix.Fsetxattr(int(bin.Fd()), bytesAttribute, strconv.AppendInt(nil, binBytes(bin, bytesAttribute)+bytes, 10), 0)
 }
 
 // openBin opens the bin for a batch, which it creates or renames as needed.

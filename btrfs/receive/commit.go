@@ -81,13 +81,22 @@ func (r *run) saveSidecar(replica Replica) error {
 	r.sidecar = r.spec.sidecar(r.bytes, nextCommitTime(replica.Snapshots, time.Now()))
 	r.sidecar.Stubs = r.applied.Stubs
 	r.sidecar.SizeBytes, r.sidecar.TotalBytes = r.size, replica.totalBytes()+r.bytes
+	if !r.spec.Before.IsZero() {
+		if err := r.sidecar.InsertInto(replica.Snapshots); err != nil {
+			return err
+		}
+	}
 	return writeSidecar(r.dir, &r.sidecar)
 }
 
 // updateSidecar rewrites the sidecar if another snapshot of the replica was committed after it
 // was written.
 func (r *run) updateSidecar(replica Replica) error {
-	if nextCommitTime(replica.Snapshots, r.sidecar.Received).Equal(r.sidecar.Received) {
+	isInserted := !r.spec.Before.IsZero() // later commits do not change its position
+	if isInserted && len(replica.Snapshots) == 0 {
+		return fmt.Errorf("the replica was deleted: %w", ErrNoParent)
+	}
+	if isInserted || nextCommitTime(replica.Snapshots, r.sidecar.Received).Equal(r.sidecar.Received) {
 		return nil
 	}
 	if err := r.target.discard(r.dir, sidecarName); err != nil {
@@ -135,8 +144,10 @@ func (r *run) publish(at place) (Received, error) {
 			name = r.supersedes.Dir
 		}
 	}
-	if err := setLatest(share, name); err != nil {
-		r.target.log.Warn("latest not replaced", "dir", at.path(r.target.pool.Path()), "error", err)
+	if r.spec.Before.IsZero() {
+		if err := setLatest(share, name); err != nil {
+			r.target.log.Warn("latest not replaced", "dir", at.path(r.target.pool.Path()), "error", err)
+		}
 	}
 	if err := btrfs.Sync(share); err != nil {
 		return Received{}, err

@@ -97,6 +97,9 @@ func (t *Target) awaitFreed(ctx context.Context) {
 // execute applies the stream, makes the snapshot durable and commits it.
 func (r *run) execute(ctx context.Context, replica Replica, stream io.Reader) (Received, error) {
 	err := r.apply(ctx, replica, stream)
+	if err == nil && !r.spec.Bin.IsZero() {
+		return r.commitBin(ctx)
+	}
 	if err == nil {
 		err = r.persist(ctx, replica)
 	}
@@ -187,7 +190,9 @@ func (r *run) open() error {
 	if err := r.target.discard(r.incoming, r.name); err != nil {
 		return err
 	}
-	r.target.discardSuperseded(r.spec, r.incoming, r.name)
+	if r.spec.Before.IsZero() { // an inserted snapshot replaces no checkpoint of a newer one
+		r.target.discardSuperseded(r.spec, r.incoming, r.name)
+	}
 	r.dir, err = r.target.pool.Dir(incomingName, r.name)
 	return err
 }

@@ -33,6 +33,10 @@ type Subject struct {
 	// failbacks. Zero means ShareUUID.
 	Lineage btrfs.UUID `json:"lineage,omitzero"`
 
+	// Before is the origin of the snapshot in front of which this one was inserted. It is zero for a snapshot that
+	// arrived as the newest.
+	Before btrfs.UUID `json:"before,omitzero"`
+
 	// Guarded means that the target compares the snapshot with its predecessor before it prunes either.
 	Guarded bool `json:"guarded,omitempty"`
 
@@ -90,6 +94,10 @@ type Spec struct {
 	// [btrfs.SendRequest]. If it is zero, the stream starts from the beginning and the replica's
 	// staged data is removed.
 	From sendstream.Position
+
+	// Bin, unless it is zero, makes the result a bin of the replica instead of a snapshot. It identifies the bin that another
+	// holder has, so that the replica gets it only once. Taken is the day of the bin.
+	Bin btrfs.UUID
 
 	// NoCheckpoints makes an interrupted receive keep nothing.
 	NoCheckpoints bool
@@ -150,7 +158,7 @@ const (
 type Sidecar struct {
 	Schema int `json:"schema"`
 	Subject
-	Received    time.Time `json:"received"` // local clock, in UTC; always later than earlier commits
+	Received    time.Time `json:"received"` // local clock, in UTC; later than earlier commits, unless Before is set
 	StreamBytes int64     `json:"stream_bytes"`
 
 	Stubs        uint64 `json:"stubs,omitempty"`         // see Applied

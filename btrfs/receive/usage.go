@@ -3,14 +3,22 @@ package receive
 // Usage estimates the bytes that the snapshots of r occupy together. It is the
 // size of the oldest snapshot plus the streams received since, including those of
 // pruned snapshots. Pruned streams count for at most the size of the next snapshot
-// that is kept, so overwritten data does not accumulate.
+// that is kept, so overwritten data does not accumulate. An inserted snapshot adds
+// the data that the next one lacks.
 func (r Replica) Usage() int64 {
 	var sum, largest int64
+	var previous *Received // the last one that was not inserted
 	for i := range r.Snapshots {
 		s := &r.Snapshots[i]
 		added := s.SizeBytes
-		if i > 0 {
-			added = min(added, s.TotalBytes-r.Snapshots[i-1].TotalBytes)
+		switch {
+		case !s.Before.IsZero() && i+1 < len(r.Snapshots):
+			added = min(added, s.bytesBeyond(&r.Snapshots[i+1]))
+		case previous == nil:
+			previous = s
+		default:
+			added = min(added, s.TotalBytes-previous.TotalBytes)
+			previous = s
 		}
 		sum += max(added, s.StreamBytes, 0)
 		largest = max(largest, s.SizeBytes)
@@ -31,7 +39,8 @@ func (r Replica) UsageWith(bins []Bin) int64 {
 		if bin.Day.Before(oldest.Received) {
 			earlier += bin.Bytes
 		} else {
-			later += bin.Bytes
+			earlier += bin.InsertedBytes
+			later += bin.Bytes - bin.InsertedBytes
 		}
 	}
 	return earlier + max(usage, min(usage+later, oldest.SizeBytes+r.totalBytes()-oldest.TotalBytes))

@@ -112,7 +112,8 @@ func applianceCommand() command {
 			flags: []cli.Flag{flagTo.define("move the copies to the appliance `NAME`"), flagUndo.define("allow copies on it again")},
 			help: commandDoc{
 				summary: "Move the copies of local shares away from an appliance",
-				details: "Replacement copies are made first. Nothing is deleted. --to also trusts the successor, and puts it into the " +
+				details: "Replacement copies are made first, and then get the earlier snapshots, pins and deleted files. Repeat the command " +
+					"until it says that the drain is finished. Nothing is deleted. --to also trusts the successor, and puts it into the " +
 					"policies that name the drained appliance. --undo reverts neither.",
 				examples: []string{"sudo btrmesh appliance drain nas-b", "sudo btrmesh appliance drain nas-b --to nas-c"},
 			},

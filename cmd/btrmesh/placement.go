@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"slices"
 
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -26,13 +27,19 @@ func runApplianceDrain(s *session) error {
 	}
 	req := control.DrainAppliance{Appliance: s.arg(0), To: s.text(flagTo), Undo: s.has(flagUndo), Dry: s.dry}
 	return ask(s, control.RouteDrain, req, func(d control.Drain) []string {
-		first := "✓ This appliance no longer sends to " + d.Appliance + ". The replicas there are kept, with their history."
+		first := "✓ The drain of " + d.Appliance + " is finished. Its copies and their history are in other places, and nothing was deleted."
+		isUnmoved := func(share control.DrainedShare) bool { return share.State != control.DrainMoved }
 		switch {
 		case req.Undo:
 			return []string{"✓ Policies may place copies on " + d.Appliance + " again."}
 		case len(d.Remaining) > 0:
 			first = "Draining " + d.Appliance + ". Each task stops once its replacement has a copy. " +
 				"Repeat this command to see the progress."
+		case slices.ContainsFunc(d.Shares, isUnmoved):
+			first = "Draining " + d.Appliance + ". No task sends to it, but its history has not moved yet. " +
+				"Repeat this command to see the progress."
+		case !d.Complete:
+			first = "✓ This appliance no longer needs " + d.Appliance + ". Its copies and their history are in other places."
 		}
 		return append([]string{first}, factLines(s.Drain(d))...)
 	})

@@ -252,6 +252,7 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 		Remaining: append([]string{}, progress.Remaining...), Dependants: a.sortedNames(progress.Dependants),
 		Plan: req.Would("drain %s", peer.Name), Complete: progress.IsComplete(),
 		TrustsSuccessor: progress.TrustsSuccessor, Policies: progress.Policies, Superseded: progress.Superseded,
+		History: a.svc.View.History(progress.Unmoved),
 	}
 	if !progress.Successor.IsZero() {
 		drain.Successor = a.Peers.NameOf(progress.Successor)
@@ -261,11 +262,13 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 		if !m.To.IsZero() {
 			share.To = a.Peers.NameOf(m.To)
 		}
+		share.SnapshotsLeft = m.History.Snapshots
+		share.Reason, share.Hint = a.svc.View.HistoryMove(m, peer.Name, share.To)
 		drain.Shares = append(drain.Shares, share)
 	}
 	sharetree.MarkParts(drain.Shares, func(row *control.DrainedShare) (string, string, *string) { return row.Pool, row.Share, &row.PartOf })
 	if req.DryRun {
-		drain.Plan.Facts = new(say.Style).Drain(drain)
+		drain.Plan.Facts = a.style().Drain(drain)
 	}
 	return drain, nil
 }

@@ -54,6 +54,8 @@ func (a *API) section(ctx context.Context, peer certs.ID, req places.Request) (a
 		return noteGaps(ctx, listing), err
 	case places.Records:
 		return a.svc.Holders.Records(ctx, peer, req.Replica)
+	case places.Bins:
+		return a.svc.Holders.BinsFor(ctx, peer, req.Replica)
 	case places.Size:
 		size, err := a.svc.Holders.SizeFor(ctx, peer, req.Replica)
 		return []int64{size}, err

@@ -106,12 +106,12 @@ func (s *Server) drain(r *http.Request) (*form.Form, error) {
 		if req.Undo {
 			return []control.Fact{{Name: "copies", Text: phrase.Sprintf("allowed on %s again", req.Appliance)}}, err
 		}
-		return s.locale().describeMoves(progress), err
+		return append(s.locale().describeMoves(progress), s.style().DrainedHistory(progress)...), err
 	}
 	return &form.Form{
 		Title: "Move the copies from " + req.Appliance, Button: "Apply",
 		Intro: []phrase.Text{
-			phrase.Sprintf("This appliance copies its shares elsewhere, then stops sending to %s. No copy is deleted.",
+			phrase.Sprintf("This appliance copies its shares elsewhere, stops sending to %s, and moves the history. No copy is deleted.",
 				req.Appliance),
 			"If you stop this, nothing moves back: the new tasks continue, and policies that name the new place keep it.",
 		},

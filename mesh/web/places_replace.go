@@ -27,6 +27,7 @@ type replacePage struct {
 	Moves      paged[drainRow]
 	Moved, All int // shares, each with its nested subvolumes
 	IsBlocked  bool
+	Unmoved    []string // the periods that only Old has, and that cannot move
 }
 
 // drainRow is the progress of one share.
@@ -62,6 +63,9 @@ func (s *Server) replaceGuide(r *http.Request) (any, error) {
 		moves = append(moves, s.locale().drainRowOf(share, shown.Drain, tasks))
 		shown.IsBlocked = shown.IsBlocked || share.State == control.DrainBlocked
 	}
+	for _, fact := range s.style().PlaceHistory(shown.Drain.History) {
+		shown.Unmoved = append(shown.Unmoved, s.locale().plain(fact.Text))
+	}
 	shown.Moved, shown.All = countMoved(shown.Drain.Shares)
 	shown.Moves = paginate(r, moves, func(m drainRow) string { return m.Share + " " + m.Word })
 	return shown, nil
@@ -95,7 +99,11 @@ func (s *Server) replacementCandidates(r *http.Request) (old control.Appliance, 
 func (l locale) drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control.Task) drainRow {
 	switch share.State {
 	case control.DrainMoved:
-		return drainRow{DrainedShare: share, Tone: good, Word: "Moved", Note: share.To + " has confirmed its copy."}
+		return drainRow{DrainedShare: share, Tone: good, Word: "Moved", Note: share.To + " has the copy and its history."}
+	case control.DrainCopyingHistory:
+		return drainRow{DrainedShare: share, Tone: busy, Word: "Moving the history", Note: sentence(l.plain(share.Reason)) + "."}
+	case control.DrainHistoryBlocked:
+		return drainRow{DrainedShare: share, Tone: warn, Word: "History not moved", Note: sentence(l.plain(share.Reason)) + "."}
 	case control.DrainOnlyCopy:
 		return drainRow{DrainedShare: share, Tone: warn, Word: "Not moved", Note: fmt.Sprintf(
 			"No other place that is online has confirmed a copy as new as the one on %s.", drain.Appliance)}
@@ -146,8 +154,7 @@ func (s *Server) replaceTarget(r *http.Request) (*form.Form, error) {
 		Intro: []phrase.Text{
 			phrase.Sprintf("Each share is copied to the new place first. %s keeps receiving it until that copy is confirmed.",
 				old.Name),
-			phrase.Sprintf("Nothing is deleted. The new copies start from the present state: older restore points stay on %s.",
-				old.Name),
+			"The older restore points, pins and deleted files follow. Nothing is deleted.",
 			"If you stop later, the new place keeps receiving its shares and stays trusted.",
 		},
 		DryRun: func(ctx context.Context) ([]control.Fact, error) {
@@ -157,7 +164,7 @@ func (s *Server) replaceTarget(r *http.Request) (*form.Form, error) {
 			if err != nil {
 				return nil, err
 			}
-			return s.locale().describeMoves(drain), nil
+			return append(s.locale().describeMoves(drain), s.style().DrainedHistory(drain)...), nil
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			_, err := s.API.Drain(ctx, req)

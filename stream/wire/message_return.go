@@ -19,6 +19,9 @@ type Return struct {
 	Origin btrfs.UUID `cbor:"6,keyasint,omitzero"`  // selects the snapshot instead of its name
 	Source certs.ID   `cbor:"7,keyasint,omitzero"`  // the relay that wrote the replica; zero: the requester
 	Limit  int64      `cbor:"8,keyasint,omitempty"` // bytes per second on the wire; 0: none
+
+	// IsBin means that Origin is the ID of a bin of deleted files. The offer that follows has it as its ShareUUID.
+	IsBin bool `cbor:"9,keyasint,omitempty"`
 }
 
 // Returned is the body of the answer to QueryReturn.

@@ -116,6 +116,7 @@ type Have struct {
 	Thins    bool `cbor:"150,keyasint,omitempty"` // the target understands Begin.Thin
 	HasQuota bool `cbor:"151,keyasint,omitempty"` // the grant may allow less than FreeBytes
 	Flags    bool `cbor:"153,keyasint,omitempty"` // the target understands btrfs.SavedFlagsXattr
+	Inserts  bool `cbor:"160,keyasint,omitempty"` // the target understands Begin.Before and Begin.Bin
 
 	Keep string `cbor:"70,keyasint,omitempty"` // the retention that the replica has had so far; empty if unknown
 
@@ -189,6 +190,11 @@ type Begin struct {
 	Pinned     bool   `cbor:"14,keyasint,omitempty"`
 	PinNote    string `cbor:"15,keyasint,omitempty"`
 	PinSeconds uint32 `cbor:"16,keyasint,omitempty"` // until the pin expires; 0: never
+
+	// Before makes the target insert Snapshot into its history, in front of this one. The newest snapshot stays the newest.
+	Before btrfs.UUID `cbor:"160,keyasint,omitzero"`
+	// Bin, with Before, means that the stream is no snapshot, but another holder's bin with this ID. Taken is its day.
+	Bin btrfs.UUID `cbor:"161,keyasint,omitzero"`
 
 	Thin *Thinning `cbor:"150,keyasint,omitempty"` // nil unless the target may delete snapshots to make room
 }

@@ -45,6 +45,7 @@ import (
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/progress"
 	"btrmesh/mesh/facts/traffic"
+	"btrmesh/mesh/replication/backfill"
 	"btrmesh/mesh/replication/guard"
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/replication/source"
@@ -230,6 +231,10 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Started: a.Started, Store: a.Store, Pools: a.Pools, Peers: a.Peers, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks, Limits: a.Limits,
 		Snapshots: s.Snapshots,
+		Backfill: backfill.New(backfill.Deps{
+			StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Limits: a.Limits, Contact: s.Contact,
+			Holders: s.Holders, Log: a.Log, Now: a.Now, Zone: a.Zone, Offer: a.Offer,
+		}),
 	})
 	s.Space = space.New(space.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Contact: s.Contact,

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/loss"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/state"
 )
@@ -23,13 +24,14 @@ type Drain struct {
 	Dependants []certs.ID       // other sources that still rely on it, or may
 	Successor  certs.ID         // may be zero
 	Moves      []Move
+	Unmoved    loss.Account // what only the appliance has of the shares whose history cannot move
 
 	TrustsSuccessor bool     // it was not trusted before
 	Policies        []string // in which the successor replaces the appliance once no task sends there
 	Superseded      []string // the archived tasks that were making a replacement elsewhere
 }
 
-// IsComplete reports whether no copy depends on the appliance any more.
+// IsComplete reports whether no copy and no history depends on the appliance any more.
 func (d Drain) IsComplete() bool {
 	return len(d.Dependants) == 0 && !slices.ContainsFunc(d.Moves, func(m Move) bool { return m.State != Moved })
 }
@@ -58,6 +60,7 @@ func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, drain
 	}
 	result := svc.reconcile(ctx, r, dry)
 	if !dry {
+		svc.requestHistories()
 		if err := svc.nameSuccessors(r); err != nil {
 			return Drain{}, err
 		}
@@ -87,7 +90,7 @@ func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, drain
 		}
 	}
 	drain.Moves = svc.moves(r, inv, holder, all, result.Changes)
-	return drain, nil
+	return drain, svc.accountForHistory(ctx, holder, &drain)
 }
 
 func (svc *Service) setDraining(r *records, holder, successor certs.ID, draining, dry bool) error {
@@ -98,6 +101,9 @@ func (svc *Service) setDraining(r *records, holder, successor certs.ID, draining
 	}
 	return svc.changePeer(r, holder, dry, func(p *state.Peer) {
 		p.Draining = draining
+		if !draining {
+			p.MovedHistories = nil
+		}
 		if !draining || !successor.IsZero() {
 			p.Successor = successor
 		}

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/placement"
+	"btrmesh/mesh/replication/backfill"
 	"btrmesh/state"
 )
 
@@ -22,16 +23,26 @@ type MoveState string
 const (
 	Copying  MoveState = "copying"   // its replacement is not confirmed yet
 	Stuck    MoveState = "blocked"   // it still has its task, and no replacement
-	Moved    MoveState = "moved"     // its task has stopped, and another place has an intact copy
+	Moved    MoveState = "moved"     // its task has stopped, and another place has an intact copy with its history
 	OnlyCopy MoveState = "only_copy" // no task sends it, and no place that stays has an intact copy
+
+	CopyingHistory MoveState = "copying_history" // like Moved, but the history is on its way
+	HistoryStuck   MoveState = "history_blocked" // like Moved, but an Obstacle keeps some of the history back
 )
 
 // Move is the progress of one share in a drain.
 type Move struct {
 	Share, Pool string // Pool is empty if no task remembers it
 	State       MoveState
-	To          certs.ID // the place of the new copy, for Copying and Moved
+	To          certs.ID // the place of the new copy, except for Stuck and OnlyCopy
 	Task        string   // that makes the new copy; empty in a dry run that would add it
+
+	// These are set for CopyingHistory and HistoryStuck.
+	History  backfill.Progress
+	Obstacle Obstacle
+	OldKeep  string // the retention of the copy on the drained appliance
+
+	job backfill.Job // zero unless the history can move now
 }
 
 // moves describes each share that this appliance sends to holder or has a copy of there.
@@ -65,7 +76,7 @@ func (svc *Service) moves(r records, inv *inventory.Inventory, holder certs.ID, 
 	}
 	for _, c := range inv.Copies() {
 		if c.ID.Source == svc.Me && c.ID.Holder == holder && !listed[c.Route()] {
-			moves = append(moves, leftBehind(r, inv, c))
+			moves = append(moves, svc.leftBehind(r, inv, c))
 		}
 	}
 	slices.SortStableFunc(moves, func(a, b Move) int { return cmp.Compare(a.Share, b.Share) })
@@ -73,30 +84,42 @@ func (svc *Service) moves(r records, inv *inventory.Inventory, holder certs.ID, 
 }
 
 // leftBehind describes a copy that no task updates. A copy on another drained appliance does not replace it.
-func leftBehind(r records, inv *inventory.Inventory, left inventory.Copy) Move {
+func (svc *Service) leftBehind(r records, inv *inventory.Inventory, left inventory.Copy) Move {
 	writer, _ := inv.Writer(left.Route())
 	move := Move{Share: cmp.Or(writer.ShareName, string(left.ID.Key)), Pool: writer.PoolName, State: OnlyCopy}
+	var replacements []inventory.Copy
 	for _, c := range inv.CopiesOf(cmp.Or(writer.Share.Subvolume, left.Share)) {
-		keeper, _ := inv.Member(c.ID.Holder)
-		isElsewhere := c.ID.Holder != left.ID.Holder && keeper.Online && !c.Offline
+		isElsewhere := c.ID.Holder != left.ID.Holder && isReadable(inv, c)
 		stays := !r.peer(c.ID.Holder).Draining
 		counts := c.State == inventory.Intact && !inv.IsOnDiskOf(c, writer)
 		if isElsewhere && stays && counts && inv.Covers(c, inv.Position(left)) {
-			move.State = Moved
-			move.To = c.ID.Holder
+			replacements = append(replacements, c)
 		}
 	}
-	return move
+	if len(replacements) == 0 {
+		return move
+	}
+	return svc.withHistory(move, r, inv, left, replacements)
 }
 
-// NoteCopy ends the drain of a share soon, if the task that has just made a copy replaces another.
-func (svc *Service) NoteCopy(task string) error {
+func isReadable(inv *inventory.Inventory, c inventory.Copy) bool {
+	keeper, _ := inv.Member(c.ID.Holder)
+	return keeper.Online && !c.Offline
+}
+
+// NoteCopy ends the drain of a share soon, if the task whose run has just made a copy replaces another.
+func (svc *Service) NoteCopy(run state.Run) error {
 	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) {
-		t, _, err := tx.Task(task)
+		t, _, err := tx.Task(run.Task)
 		return t, err
 	})
 	if err != nil {
-		return fmt.Errorf("read task %s: %w", task, err)
+		return fmt.Errorf("read task %s: %w", run.Task, err)
+	}
+	if run.Kind == state.Full { // the replica may have been lost, with the history that it had got
+		if err := svc.forgetMovedHistories(run.Task); err != nil {
+			return err
+		}
 	}
 	if !t.Replaces.IsZero() {
 		select {

@@ -29,6 +29,7 @@ import (
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/placement"
 	"btrmesh/mesh/facts/shares"
+	"btrmesh/mesh/replication/backfill"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -54,6 +55,7 @@ type Deps struct {
 	Inventory *inventory.Service
 	Tasks     *tasks.Service
 	Snapshots *snapshots.Service
+	Backfill  *backfill.Service
 	Members   *membership.Registry
 	Catalog   *catalog.Catalog
 	Keys      shares.Keys
@@ -67,6 +69,7 @@ type Service struct {
 
 	turn     operation.Turns // makes changes run one at a time; it is held across network calls
 	replaced chan struct{}   // see NoteCopy
+	drained  chan struct{}   // see MoveHistories
 
 	mu             sync.Mutex
 	connectedSince time.Time // zero while this appliance is cut off
@@ -77,7 +80,9 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d, replaced: make(chan struct{}, 1)} }
+func New(d Deps) *Service {
+	return &Service{Deps: d, replaced: make(chan struct{}, 1), drained: make(chan struct{}, 1)}
+}
 
 // records is the stored state that reconciliation depends on. A dry run changes it in memory.
 type records struct {

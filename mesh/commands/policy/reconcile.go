@@ -40,6 +40,9 @@ func (svc *Service) Reconcile(ctx context.Context) error {
 		return nil
 	}
 	svc.reconcile(ctx, r, false)
+	if isDraining {
+		svc.requestHistories()
+	}
 	return svc.nameSuccessors(r)
 }
 

@@ -15,7 +15,6 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
@@ -61,7 +60,7 @@ func (x Fetcher) Obtain(ctx context.Context, copies []StoredCopy, how Transfer, 
 			return use(c, subvolume)
 		}
 		err := x.withCopy(ctx, c, how, deliver)
-		if how == AsIncrement && !hasArrived && !c.IsAtHand() && isSendFailure(err) {
+		if how == AsIncrement && !hasArrived && !c.IsAtHand() && places.IsSendFailure(err) {
 			x.Log.Warn("incremental fetch failed; fetching the whole snapshot", "share", c.Shelf.ShareName(), "snapshot", c.Name, "err", err)
 			err = x.withCopy(ctx, c, InFull, deliver)
 		}
@@ -79,12 +78,6 @@ func (x Fetcher) Obtain(ctx context.Context, copies []StoredCopy, how Transfer, 
 		return x.Obtain(ctx, x.Finder.intactCopiesOf(copies[0].Snapshot), how, use)
 	}
 	return cmp.Or(failure, ErrNoIntactCopy)
-}
-
-// isSendFailure reports whether a holder could not produce a stream although it can read the snapshot. The kernel fails on
-// some series of directory renames, more often when the parent is the newer snapshot.
-func isSendFailure(err error) bool {
-	return err != nil && !errors.Is(err, places.ErrUnreadable) && problem.AsError(err).Code == problem.CodeRunFailed
 }
 
 func (x Fetcher) noteDamage(ctx context.Context, c StoredCopy, cause error) {

@@ -160,6 +160,7 @@ type Drain struct {
 	Successor string         `json:"successor,omitempty"` // the appliance that was chosen to take its place
 	Shares    []DrainedShare `json:"shares,omitempty"`    // that this appliance sends to it or has a copy of there
 	Complete  bool           `json:"complete"`            // every share is DrainMoved, and there are no Dependants
+	History   *HistoryChange `json:"history,omitempty"`   // what only it has of the shares that are DrainHistoryBlocked
 
 	// Ending the drain reverts neither of the next two effects.
 	TrustsSuccessor bool     `json:"trusts_successor,omitempty"` // this request lets all policies choose Successor
@@ -174,8 +175,11 @@ type DrainState string
 const (
 	DrainCopying  DrainState = "copying"   // its replacement is not confirmed yet
 	DrainBlocked  DrainState = "blocked"   // it still has its task, and no replacement
-	DrainMoved    DrainState = "moved"     // its task has stopped, and another place has an intact copy that is as new
+	DrainMoved    DrainState = "moved"     // its task has stopped, and another place has an intact copy that is as new, with its history
 	DrainOnlyCopy DrainState = "only_copy" // no task sends it, and only drained places have such a copy, if any
+
+	DrainCopyingHistory DrainState = "copying_history" // like DrainMoved, but the history is on its way
+	DrainHistoryBlocked DrainState = "history_blocked" // like DrainMoved, but some of the history cannot move at present
 )
 
 // DrainedShare is the progress of one share in a drain.
@@ -185,6 +189,11 @@ type DrainedShare struct {
 	State DrainState `json:"state"`
 	To    string     `json:"to,omitempty"`   // the appliance with the new copy
 	Task  string     `json:"task,omitempty"` // that makes the new copy
+
+	// These describe DrainCopyingHistory and DrainHistoryBlocked.
+	SnapshotsLeft int         `json:"snapshots_left,omitempty"` // 0 until they are counted
+	Reason        phrase.Text `json:"reason,omitempty"`         // what is left, or why it cannot move
+	Hint          hint.Hint   `json:"hint,omitzero"`
 
 	PartOf string `json:"-"` // see Protection
 }

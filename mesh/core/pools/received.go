@@ -29,6 +29,27 @@ func (p *Pool) Received(ctx context.Context, source, name string, want func(rece
 	return btrfs.Share{}, receive.Received{}, fmt.Errorf("pool %s has no replica of %s: %w", p.Name, name, fs.ErrNotExist)
 }
 
+// BinAsSnapshot describes a bin of a replica like a snapshot of a subvolume with the same UUID, so that a task can return it.
+// If there is none, the error wraps fs.ErrNotExist.
+func (p *Pool) BinAsSnapshot(ctx context.Context, source, name string, id btrfs.UUID) (receive.Received, error) {
+	replica, found, err := p.Find(ctx, source, name)
+	if err != nil {
+		return receive.Received{}, err
+	}
+	var bins []receive.Bin
+	if found {
+		if bins, err = p.Bins(ctx, replica); err != nil {
+			return receive.Received{}, err
+		}
+	}
+	for _, bin := range bins {
+		if bin.UUID == id {
+			return receive.Received{Share: name, ShareUUID: id, Snapshot: id, Taken: bin.Day, ID: bin.ID, UUID: id}, nil
+		}
+	}
+	return receive.Received{}, fmt.Errorf("pool %s has no such deleted files of %s: %w", p.Name, name, fs.ErrNotExist)
+}
+
 // Any is a filter for [Pool.Received] that accepts every snapshot.
 func Any(receive.Received) bool { return true }
 

@@ -20,8 +20,8 @@ import (
 const (
 	// PinGrace is how long a place keeps a pin that its source has removed or shortened.
 	PinGrace = 7 * 24 * time.Hour
-	// pinTolerance keeps the delay of a run from rewriting every pin that expires.
-	pinTolerance = time.Minute
+	// PinTolerance keeps the delay of a run from rewriting every pin that expires.
+	PinTolerance = time.Minute
 )
 
 // TravellingPins are the snapshots of a share that its places must pin too.
@@ -105,6 +105,11 @@ func (p *Pool) RelayedPins(entries []Entry) TravellingPins {
 
 // add states a pin.
 func (t *TravellingPins) add(origin btrfs.UUID, pin model.Pin, now time.Time) {
+	t.Stated.List = append(t.Stated.List, StatePin(origin, pin, now))
+}
+
+// StatePin returns the statement that asks a place for a pin.
+func StatePin(origin btrfs.UUID, pin model.Pin, now time.Time) wire.Pin {
 	stated := wire.Pin{Snapshot: origin, Note: pin.Note}
 	if !pin.Until.IsZero() {
 		left := pin.Until.Sub(now)
@@ -113,7 +118,7 @@ func (t *TravellingPins) add(origin btrfs.UUID, pin model.Pin, now time.Time) {
 		}
 		stated.Seconds = uint32((left + time.Second - 1) / time.Second)
 	}
-	t.Stated.List = append(t.Stated.List, stated)
+	return stated
 }
 
 // FollowPins makes the pins on the snapshots of a replica, oldest first, follow those that its source has stated.
@@ -168,7 +173,7 @@ func followPin(present model.Pin, wanted *wire.Pin, stated wire.Pins, now time.T
 			next.Until = present.Until
 		}
 	}
-	if next.Until.Sub(present.Until).Abs() < pinTolerance {
+	if next.Until.Sub(present.Until).Abs() < PinTolerance {
 		next.CreatedAt = present.CreatedAt
 		next.Until = present.Until
 	}

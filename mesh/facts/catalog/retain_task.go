@@ -284,12 +284,20 @@ func retained(t state.Task, policy string, history []model.Snapshot, now time.Ti
 	if err != nil {
 		keep.Last = len(history)
 	}
+	if !t.LocalDays {
+		history = slices.Clone(history)
+		for i := range history {
+			history[i].Provenance.UTCOffset = 0
+		}
+	}
+	return RetainedBy(keep, history, now)
+}
+
+// RetainedBy returns the rules of keep that select each snapshot of a history, by origin. It knows no pins and no parts.
+func RetainedBy(keep plan.Keep, history []model.Snapshot, now time.Time) map[btrfs.UUID][]string {
 	snapshots := make([]plan.Snapshot, len(history))
 	for i, s := range history {
 		snapshots[i] = planned(s, i)
-		if !t.LocalDays {
-			snapshots[i].UTCOffset = 0
-		}
 	}
 	reasons := map[btrfs.UUID][]string{}
 	for _, v := range plan.Retain(keep, snapshots, nil, now) {

@@ -182,3 +182,13 @@ func remainderOf(h History) remainder {
 	}
 	return r
 }
+
+// MayLoseStates reports whether a state is lost, remains only without its ignored files, or is in a place that was not read.
+func (s Share) MayLoseStates() bool {
+	return len(s.Gone)+len(s.Filtered) > 0 || slices.ContainsFunc(s.Deletions, func(d Deletion) bool { return d.MayLoseMore })
+}
+
+// Only returns the part of a that concerns some shares.
+func (a Account) Only(isWanted func(Share) bool) Account {
+	return Account{Shares: seq.Filter(a.Shares, isWanted)}
+}

@@ -30,7 +30,7 @@ func (svc *Service) fetch(ctx context.Context, ask asker, order Order, use func(
 	from := order.Replica.Copy.ID
 	key := inventory.ReplicaKey(string(from.Key) + "@" + svc.Name())
 	back := inventory.ReplicaID{Source: from.Holder, Holder: svc.Me, Pool: order.Into.UUID, Key: key}
-	if !svc.Expected.Add(back) {
+	if !svc.Expected.Add(back, order.Parent) {
 		return fail.OperationRunning("another restore of "+order.Replica.ShareName(), hint.Hint{})
 	}
 	defer svc.Expected.Remove(back)
@@ -62,7 +62,7 @@ func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.R
 	from := order.Replica.Copy
 	req := wire.Return{
 		Share: string(from.ID.Key), Snapshot: order.Name, Origin: order.Origin, Pool: order.Into.Name, From: from.PoolName,
-		Increment: order.Increment,
+		Increment: order.Increment, IsBin: order.IsBin,
 	}
 	if from.ID.Source != svc.Me {
 		req.Source = from.ID.Source
@@ -121,7 +121,8 @@ func (svc *Service) awaitSnapshot(
 			return false, err
 		}
 		for _, got = range slices.Backward(in.Snapshots) {
-			if got.Snapshot == coming.Snapshot && got.Problem == "" {
+			isBin := got.ShareUUID == coming.Snapshot // see wire.Return.IsBin
+			if (got.Snapshot == coming.Snapshot || isBin) && got.Problem == "" {
 				return true, nil
 			}
 		}

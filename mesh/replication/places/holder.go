@@ -14,6 +14,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
+	"btrmesh/internal/problem"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/pools"
@@ -93,9 +94,12 @@ type Order struct {
 	Replica Replica
 	Name    string
 	Origin  btrfs.UUID // zero: whichever has the name
+	IsBin   bool       // Origin is the ID of a Bin, which only a member can send
 	Into    *pools.Pool
 	// Increment allows a parent that Into already has. It must not be set if that might be damaged.
 	Increment bool
+	// Parent, unless it is zero, is the snapshot in Into on which an Increment builds. Otherwise the holder chooses one.
+	Parent btrfs.Snapshot
 	// Progress receives a function that returns the bytes received so far.
 	Progress func(func() int64)
 }
@@ -105,6 +109,12 @@ var (
 	ErrUnreadable = errors.New("the holder cannot read the snapshot")
 	ErrNoSnapshot = errors.New("the holder does not have the snapshot")
 )
+
+// IsSendFailure reports whether a Fetch failed because the holder could not produce a stream although it can read the
+// snapshot. The kernel fails on some series of directory renames, more often when the parent is the newer snapshot.
+func IsSendFailure(err error) bool {
+	return err != nil && !errors.Is(err, ErrUnreadable) && problem.AsError(err).Code == problem.CodeRunFailed
+}
 
 // Deps are the dependencies of a Service.
 type Deps struct {

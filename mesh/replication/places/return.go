@@ -65,7 +65,13 @@ func (svc *Service) returnTask(ctx context.Context, requester certs.ID, r wire.R
 		if r.From != "" && r.From != p.Name {
 			continue
 		}
-		share, got, err := p.Received(ctx, r.Source.String(), r.Share, wanted)
+		var got receive.Received
+		var err error
+		if r.IsBin {
+			got, err = p.BinAsSnapshot(ctx, r.Source.String(), r.Share, r.Origin)
+		} else {
+			_, got, err = p.Received(ctx, r.Source.String(), r.Share, wanted)
+		}
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -73,7 +79,7 @@ func (svc *Service) returnTask(ctx context.Context, requester certs.ID, r wire.R
 			return state.Task{}, &wire.Refusal{Code: wire.IO, Text: pools.Unreadable(p.Name, err)}
 		}
 		t := state.Task{
-			Share: share.Name + "@" + svc.Peers.NameOf(requester), ReceivedFrom: r.Source, Returns: got.Snapshot,
+			Share: r.Share + "@" + svc.Peers.NameOf(requester), ReceivedFrom: r.Source, Returns: got.Snapshot,
 			ReturnsIncrement: r.Increment, Pool: p.UUID, PoolName: p.Name, Target: requester, TargetPool: r.Pool, Enabled: true,
 			Created: svc.Now(), RunRequested: svc.Now(),
 		}

@@ -36,6 +36,7 @@ const (
 	Points    Section = "points"    // snapshots.Point, of any replica or share
 	Holdings  Section = "holdings"  // Replica, those that the caller may read
 	Records   Section = "records"   // Record, of one of those
+	Bins      Section = "bins"      // Bin, of one of those
 	Size      Section = "size"      // int64, the bytes in one snapshot of those
 	Space     Section = "space"     // space.Pool, one for each of the caller's replicas
 	Thinning  Section = "thinning"  // thinning.Forecast, exactly one
@@ -61,7 +62,7 @@ type VerifyStep struct {
 	Cancel  bool      `json:"cancel,omitempty"`
 }
 
-// Selector selects the replica for the sections Snapshots, Points, Records, Size and Verification.
+// Selector selects the replica for the sections Snapshots, Points, Records, Bins, Size and Verification.
 type Selector struct {
 	Pool   string   `json:"pool"`
 	Key    string   `json:"key"`

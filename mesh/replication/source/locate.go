@@ -109,6 +109,11 @@ func (s *sending) locateReplica(ctx context.Context) error {
 		return err
 	}
 	entries = seq.Filter(entries, func(e catalog.Entry) bool { return e.IsUnmodified() && (!s.isRestore() || e.Origin == s.task.Returns) })
+	if len(entries) == 0 && s.isRestore() {
+		if entries, err = s.requestedBin(ctx); err != nil {
+			return err
+		}
+	}
 	if len(entries) == 0 {
 		gone := fmt.Errorf("pool %s has no replica of %s: %w", s.pool.Name, s.task.Received(), fs.ErrNotExist)
 		return &runs.ShareGoneError{Share: s.task.Share, Err: gone}

@@ -2,14 +2,18 @@ package source
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/core/plan"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -79,6 +83,19 @@ func (svc *Service) storeReturn(tx *state.Tx, t *state.Task) error {
 	}
 	t.NextRun = last.Number + 1
 	return tx.PutTask(*t)
+}
+
+// requestedBin returns the bin that a restore task sends as its only entry, or nothing if there is no such bin.
+func (s *sending) requestedBin(ctx context.Context) ([]catalog.Entry, error) {
+	got, err := s.pool.BinAsSnapshot(ctx, s.task.ReceivedFrom.String(), s.task.Received(), s.task.Returns)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	bin := model.Snapshot{Origin: got.UUID, Local: got.UUID, Share: got.UUID, Lineage: got.UUID, Taken: got.Taken, Condition: model.Intact}
+	return []catalog.Entry{{Snapshot: bin, Received: got}}, nil
 }
 
 // holdBegunRestore holds the requested snapshot if the requester has a checkpoint of it, so that the run can resume.

@@ -44,7 +44,7 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	label, _ := r.svc.Catalog.In(r.pool).Label(r.replica, known) // unreadable records stop retention, but not runs
 	have := wire.Have{
 		Ended: ended, Snapshots: r.bases(known), Keep: label.Keep, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
-		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Thins: true, Flags: true,
+		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Thins: true, Flags: true, Inserts: true,
 		HasQuota: r.grant.QuotaBytes > 0, Relatives: r.findRelatives(ctx),
 	}
 	for _, own := range r.own {
@@ -112,6 +112,10 @@ func heldOf(snaps []receive.Received, damaged bool) []wire.Held {
 // findOwn finds the snapshots that local tasks have sent from this pool to the source, newest
 // first. They can be parents in a failback.
 func (r *receiving) findOwn(ctx context.Context) error {
+	if parent := r.svc.Expected.parentOf(r.replicaID()); parent.ID != 0 {
+		r.own = []btrfs.Snapshot{parent}
+		return nil
+	}
 	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Target != r.in.Peer() || t.Pool != r.pool.UUID })
 	if err != nil || len(tasks) == 0 {

@@ -24,6 +24,7 @@ import (
 //
 //	admit → converse → have → confirm              nothing is new
 //	                        → accept → receive     the source sends
+//	                        → insert               it sends an earlier snapshot
 //	      → fail
 type receiving struct {
 	svc     *Service
@@ -68,11 +69,15 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	full, err := false, r.converse(ctx)
 	if err != nil {
 		full = r.fail(ctx, err)
-	} else {
+	} else if !r.isInsertion() {
 		svc.shortages.Clear(r.route())
 		svc.Inventory.NoteAdmission(r.route())
 	}
 	svc.Ended(ctx, r.run)
+	if r.isInsertion() { // the next insertion builds on this one, and the next run of the task prunes
+		svc.postponed.Store(r.replicaID(), true)
+		return
+	}
 	_, postponed := svc.postponed.LoadAndDelete(r.replicaID())
 	hasSurplus := !r.begin.Unchanged || postponed
 	if full || (err == nil && hasSurplus) {
@@ -161,6 +166,14 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 		return r.confirm(ctx)
 	}
 	defer r.holdBases()()
+	done, err := r.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if r.isInsertion() {
+		return r.insert(ctx)
+	}
 	if err := r.accept(ctx); err != nil {
 		return err
 	}
@@ -220,33 +233,7 @@ func (r *receiving) confirm(ctx context.Context) error {
 // then tells the source.
 func (r *receiving) receive(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { r.interrupt(ctx) })()
-	b := r.begin
-	data := io.MultiReader(r.in, atEnd(r.run.AllSent)) // marks the start of the commit
-	foreign, err := r.unverifiedForeign()
-	if err != nil {
-		return err
-	}
-	r.foreign = foreign
-	about := receive.Subject{
-		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
-		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
-		Lineage: r.offer.Lineage, Guarded: !r.isExpected(), Foreign: foreign,
-		Set: r.offer.Set, SetPath: r.offer.SetPath, Provenance: b.Provenance, Arrived: r.svc.Now(),
-	}
-	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
-	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta
-	spec.CloneSource = b.CloneSource
-	spec.Relative, spec.Checking = r.usedRelative(), r.in.Checking
-	spec.ReplaceModified = r.offer.Full // a relay cannot take a new snapshot, so it sends the same one again
-	spec.Measure = r.grant.QuotaBytes > 0
-	got, err := r.pool.Receive(ctx, spec, data)
-	if errors.Is(err, receive.ErrExists) { // already committed: drain the stream, then acknowledge
-		_, err = io.Copy(io.Discard, data)
-		got.StreamBytes, got.ResumedBytes = r.in.Stats().RawBytes, 0
-	}
-	if errors.Is(err, sendstream.ErrTooMuch) {
-		return errors.Join(r.room.Exceeded(err), err)
-	}
+	got, err := r.apply(ctx)
 	if err != nil {
 		return err
 	}
@@ -270,6 +257,40 @@ func (r *receiving) receive(ctx context.Context) error {
 		r.svc.Log.Warn("answer not delivered, the source asks again", "task", r.offer.Task, "run", r.offer.Run, "err", err)
 	}
 	return nil
+}
+
+// apply commits the stream to the replica.
+func (r *receiving) apply(ctx context.Context) (receive.Received, error) {
+	b := r.begin
+	data := io.MultiReader(r.in, atEnd(r.run.AllSent)) // marks the start of the commit
+	foreign, err := r.unverifiedForeign()
+	if err != nil {
+		return receive.Received{}, err
+	}
+	r.foreign = foreign
+	about := receive.Subject{
+		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
+		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
+		Lineage: r.offer.Lineage, Guarded: !r.isExpected() && !r.isInsertion(), Foreign: foreign, Before: b.Before,
+		Set: r.offer.Set, SetPath: r.offer.SetPath, Provenance: b.Provenance, Arrived: r.svc.Now(),
+	}
+	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
+	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta
+	spec.CloneSource = b.CloneSource
+	spec.Relative, spec.Checking = r.usedRelative(), r.in.Checking
+	spec.ReplaceModified = r.offer.Full // a relay cannot take a new snapshot, so it sends the same one again
+	spec.Bin = b.Bin
+	spec.NoCheckpoints = r.isInsertion() // the task would resume it as the newest snapshot
+	spec.Measure = r.grant.QuotaBytes > 0
+	got, err := r.pool.Receive(ctx, spec, data)
+	if errors.Is(err, receive.ErrExists) { // already committed: drain the stream, then acknowledge
+		_, err = io.Copy(io.Discard, data)
+		got.StreamBytes, got.ResumedBytes = r.in.Stats().RawBytes, 0
+	}
+	if errors.Is(err, sendstream.ErrTooMuch) {
+		return receive.Received{}, errors.Join(r.room.Exceeded(err), err)
+	}
+	return got, err
 }
 
 // atEnd is an empty reader that calls the function when it is read.

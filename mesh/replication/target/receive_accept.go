@@ -27,6 +27,9 @@ func (r *receiving) accept(ctx context.Context) error {
 	if _, err := model.ParseProvenance(b.Provenance); err != nil {
 		return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
 	}
+	if isBadBin := !r.isInsertion() || !b.Parent.IsZero() || b.Taken.After(r.svc.Now().Add(maxBinLead)); !b.Bin.IsZero() && isBadBin {
+		return &wire.Refusal{Code: wire.BadStream, Text: "the deleted files are not a whole bin of a past day"}
+	}
 	if err := r.svc.Store.Writable(); err != nil {
 		return notRecorded(err)
 	}
@@ -42,8 +45,10 @@ func (r *receiving) accept(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.svc.shortages.Clear(r.route())
-	r.svc.Inventory.NoteAdmission(r.route())
+	if !r.isInsertion() {
+		r.svc.shortages.Clear(r.route())
+		r.svc.Inventory.NoteAdmission(r.route())
+	}
 	rec := r.run.Stored()
 	rec.State, rec.Kind, rec.Parent, rec.EstimateBytes = state.Sending, contact.RunKind(b.Parent), b.Parent, b.EstimateBytes
 	rec.Snapshot, rec.SnapshotUUID = btrfs.SnapshotName(b.Taken), b.Snapshot

@@ -31,8 +31,10 @@ func (r *receiving) interrupt(ctx context.Context) {
 // reports whether the cause was lack of space.
 func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 	log, no := r.svc.Log.With("peer", r.in.Peer().Short(), "task", r.offer.Task, "run", r.offer.Run), runs.RefusalOf(ctx, err)
-	r.noteShortage(no)
-	r.noteRefusal(no)
+	if !r.isInsertion() { // it says nothing about the runs of the task
+		r.noteShortage(no)
+		r.noteRefusal(no)
+	}
 	var unrecorded error
 	switch rec := r.run.Stored(); {
 	case rec.State.Final():

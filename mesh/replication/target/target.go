@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
@@ -56,7 +57,8 @@ type Service struct {
 	shortages thinning.Shortages
 	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruningOf has left to a run in progress
 
-	thinTurns operation.Turns // by pool
+	thinTurns    operation.Turns // by pool
+	replicaTurns operation.Turns // see takeTurn
 
 	leftSources sync.Map // the keys are the certs.IDs from ForgetSource
 	sourceLeft  chan struct{}
@@ -69,10 +71,17 @@ func New(d Deps) *Service { return &Service{Deps: d, sourceLeft: make(chan struc
 // may write them without a grant. The zero value is empty.
 type Expected struct{ ids sync.Map }
 
-// Add adds a replica and reports whether it was not in the set.
-func (e *Expected) Add(id inventory.ReplicaID) bool {
-	_, present := e.ids.LoadOrStore(id, true)
+// Add adds a replica and reports whether it was not in the set. A parent that is not zero is the only local snapshot
+// on which its run may build.
+func (e *Expected) Add(id inventory.ReplicaID, parent btrfs.Snapshot) bool {
+	_, present := e.ids.LoadOrStore(id, parent)
 	return !present
+}
+
+func (e *Expected) parentOf(id inventory.ReplicaID) btrfs.Snapshot {
+	stored, _ := e.ids.Load(id)
+	parent, _ := stored.(btrfs.Snapshot)
+	return parent
 }
 
 // Remove removes a replica.

@@ -30,11 +30,11 @@ const (
 // mayThin reports whether the source lets this run delete snapshots.
 func (r *receiving) mayThin() bool { return r.begin.Thin != nil && !r.isExpected() }
 
-// holdBases keeps the thinning of other runs from the snapshots that this one builds on, until release is called.
+// holdBases keeps the thinning and retention of other runs from the snapshots that this one builds on, until release is called.
 func (r *receiving) holdBases() (release func()) {
 	var releases []func()
 	for _, s := range r.replica.Snapshots {
-		if r.mayThin() && (s.Snapshot == r.begin.Parent || s.Snapshot == r.begin.CloneSource) {
+		if (r.mayThin() || r.isInsertion()) && (s.Snapshot == r.begin.Parent || s.Snapshot == r.begin.CloneSource) {
 			releases = append(releases, r.svc.Catalog.InUse.Acquire(s.UUID))
 		}
 	}

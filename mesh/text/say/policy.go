@@ -109,11 +109,34 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 				control.Fact{Name: "warning", Text: phrase.Sprintf("no place that stays has confirmed a copy of %s that is as new", share.Share)})
 		}
 	}
+	facts = append(facts, s.DrainedHistory(d)...)
 	others := "no other source depends on " + d.Appliance
 	if len(d.Dependants) > 0 {
 		others = d.Appliance + " is still needed by " + strings.Join(d.Dependants, ", ") + "; drain it there too"
 	}
 	return append(facts, control.Fact{Name: "others", Text: phrase.Of(others)})
+}
+
+// DrainedHistory says which history a drain has yet to move, and names the periods that it cannot move.
+func (s Style) DrainedHistory(d control.Drain) (facts []control.Fact) {
+	if len(d.Remaining) > 0 {
+		facts = append(facts, control.Fact{Name: "history", Text: "the earlier snapshots, pins and deleted files follow each new copy"})
+	}
+	for _, share := range d.Shares {
+		if share.Reason == "" {
+			continue
+		}
+		fact := control.Fact{Name: "history", Text: phrase.Sprintf("%s: %s", share.Share, share.Reason)}
+		if share.State == control.DrainHistoryBlocked {
+			fact = control.Fact{Name: "warning", Text: phrase.Sprintf("the history of %s cannot move: %s", share.Share, share.Reason)}
+		}
+		facts = append(facts, fact)
+		if !share.Hint.IsZero() {
+			facts = append(facts, control.HintFact("hint", share.Hint))
+		}
+	}
+	return slices.Concat(facts, s.lostPeriods(d.History, "warning", "only "+d.Appliance+" has"),
+		s.unreadPlaces(d.History, "it may have snapshots that no other place has"))
 }
 
 // SuccessorEffects lists what the choice of a successor changes besides adding tasks.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -182,6 +183,13 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 	if have, err := existing(r, s); err != nil {
 		return have, err
 	}
+	if r == nil && !s.Before.IsZero() {
+		return receive.Received{}, receive.ErrNoParent
+	}
+	if !s.Bin.IsZero() {
+		f.binFor(r, receive.Batch{Day: s.Taken.UTC()}).files = tree
+		return receive.Received{Subject: s.Subject, StreamBytes: bytes}, nil
+	}
 	if r == nil {
 		r = &replica{source: s.Source, share: s.Share, path: f.replicaPath(s)}
 		f.replicas = append(f.replicas, r)
@@ -190,14 +198,24 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 	if s.Relative != nil && s.Relative.Snapshot == s.Parent {
 		parent = *s.Relative
 	}
-	v := f.add(&volume{parent: parent.UUID, received: s.Snapshot, ctransid: s.CTransID, readOnly: true, files: tree})
 	about := s.Subject
 	about.Taken = about.Taken.UTC()
 	got := receive.Received{
 		Schema: 1, Subject: about, Received: r.after(wallclock.Read(f.clock)),
 		StreamBytes: bytes,
-		Dir:         r.dirName(s.Taken.UTC()), ID: v.id, UUID: v.uuid, ReadOnly: true,
+		Dir:         r.dirName(s.Taken.UTC()), ReadOnly: true,
 	}
-	r.snapshots = append(r.snapshots, got)
+	if !s.Before.IsZero() {
+		if err := got.InsertInto(r.snapshots); err != nil {
+			return receive.Received{}, err
+		}
+	}
+	v := f.add(&volume{parent: parent.UUID, received: s.Snapshot, ctransid: s.CTransID, readOnly: true, files: tree})
+	got.ID, got.UUID = v.id, v.uuid
+	position := slices.IndexFunc(r.snapshots, func(other receive.Received) bool { return other.Received.After(got.Received) })
+	if s.Before.IsZero() {
+		position = len(r.snapshots)
+	}
+	r.snapshots = slices.Insert(r.snapshots, position, got)
 	return got, nil
 }

@@ -1,0 +1,110 @@
+package backfill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/facts/catalog"
+	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/replication/places"
+	"btrmesh/stream/wire"
+)
+
+// The new holder stores each pin as one that the pool of the old holder has stated. The runs of the source take over those
+// that it states too, and cannot remove the others.
+
+// readPins returns the longest pin that an owner or the guard has set on each snapshot of a copy.
+func (c *copying) readPins(ctx context.Context, of inventory.Copy) (map[btrfs.UUID]model.Pin, error) {
+	if of.ID.Holder == c.Holders.Me {
+		return c.readLocalPins(ctx, of)
+	}
+	which := places.Selector{Pool: of.PoolName, Key: string(of.ID.Key)}
+	listing, err := places.Read[control.Snapshot](ctx, c.Contact, of.ID.Holder, places.Request{Section: places.Snapshots, Replica: which})
+	if err != nil {
+		return nil, c.explain(of, err)
+	}
+	if len(listing.Gaps) > 0 {
+		return nil, fmt.Errorf("list the pins on %s: %s", listing.Gaps[0].Appliance, listing.Gaps[0].Reason)
+	}
+	pins := map[btrfs.UUID]model.Pin{}
+	for _, s := range listing.Items {
+		for _, held := range s.Copies {
+			for _, pin := range held.Pins {
+				addPin(pins, s.UUID, model.Pin{Kind: model.PinKind(pin.Kind), Note: pin.Note, Until: pin.Until, Alarm: pin.Alarm})
+			}
+		}
+	}
+	return pins, nil
+}
+
+func (c *copying) readLocalPins(ctx context.Context, of inventory.Copy) (map[btrfs.UUID]model.Pin, error) {
+	listed, err := c.list(ctx, of)
+	if err != nil {
+		return nil, err
+	}
+	pins := map[btrfs.UUID]model.Pin{}
+	for _, s := range listed {
+		for _, pin := range s.Pins {
+			addPin(pins, s.Origin, pin)
+		}
+	}
+	return pins, nil
+}
+
+// addPin ignores the pins that only serve the work of their holder.
+func addPin(pins map[btrfs.UUID]model.Pin, origin btrfs.UUID, pin model.Pin) {
+	switch {
+	case pin.Kind == model.PinGuard && pin.Alarm: // it does not expire
+		pin = model.Pin{Kind: pin.Kind, Note: cmp.Or(pin.Note, guardNote)}
+	case pin.Kind == model.PinGuard:
+		pin.Note = cmp.Or(pin.Note, guardNote)
+	case !pin.IsOwners():
+		return
+	}
+	if other, isPinned := pins[origin]; !isPinned || other.EndsBefore(pin) {
+		pins[origin] = pin
+	}
+}
+
+const guardNote = "before a mass change"
+
+// copyPins states the pins of the snapshots that the new copy already has.
+func (c *copying) copyPins(ctx context.Context) error {
+	if len(c.pins) == 0 {
+		return nil
+	}
+	present, err := c.readPins(ctx, c.To)
+	if err != nil {
+		return err
+	}
+	offer := c.offer()
+	for origin, pin := range c.pins {
+		if other, isPinned := present[origin]; !isPinned || pinOutlasts(pin, other) {
+			offer.Pins.List = append(offer.Pins.List, c.stated(origin))
+		}
+	}
+	if len(offer.Pins.List) == 0 {
+		return nil
+	}
+	have, err := c.ask(ctx, offer)
+	if err == nil && !have.Inserts {
+		return ErrOldRelease
+	}
+	return err
+}
+
+// pinOutlasts disregards the delay with which two holders have got the same pin.
+func pinOutlasts(pin, other model.Pin) bool {
+	if !other.Until.IsZero() {
+		other.Until = other.Until.Add(catalog.PinTolerance)
+	}
+	return other.EndsBefore(pin)
+}
+
+func (c *copying) stated(origin btrfs.UUID) wire.Pin {
+	return catalog.StatePin(origin, c.pins[origin], c.Now())
+}
