@@ -95,6 +95,7 @@ const (
 	falseAlarmFirst   trouble = "false-alarm-first"
 	badBlock          trouble = "bad-block"
 	topLost           trouble = "top-lost"
+	targetRetired     trouble = "target-retired"
 )
 
 // Append new members, because their positions decide the combinations.
@@ -113,7 +114,7 @@ var (
 		placeThinned, targetSleeps, diskOutgrown, targetSucceeded, shareForgotten, serverReinstalled, lostWhileCopying,
 		historyShort,
 		partsBehind, olderDiskFirst, wipedBetweenTools, newPartAttacked, setUpRepeated, falseAlarmFirst,
-		topLost, badBlock, briefFileLost,
+		topLost, badBlock, briefFileLost, targetRetired,
 	}
 )
 
@@ -126,6 +127,11 @@ type impossibility struct {
 }
 
 var impossibilities = []impossibility{
+	{
+		setups:   []setup{relay, mutual, namesakes},
+		troubles: []trouble{targetRetired},
+		reason:   "the script moves neither the shares nor the relays of the target",
+	},
 	{
 		setups:   []setup{relay, rockstor},
 		troubles: []trouble{targetReinstalled, targetSucceeded},
@@ -146,7 +152,7 @@ var impossibilities = []impossibility{
 		twists: []twist{earlierFailover},
 		troubles: []trouble{
 			targetLost, failback, failoverUndone, failoverReplaced, plannedMove, standInDeleted, standInLost, failoverForGood,
-			standInAttacked, targetReinstalled, promotedByHand, targetSucceeded,
+			standInAttacked, targetReinstalled, promotedByHand, targetSucceeded, targetRetired,
 		},
 		reason: "there is no second appliance",
 	},
@@ -279,5 +285,6 @@ var (
 		{vaultDisk, plain, setUpRepeated},
 		{rockstor, converted, standInDeleted},
 		{quickStart, plain, falseAlarmFirst},
+		{quickStart, plain, targetRetired},
 	}
 )

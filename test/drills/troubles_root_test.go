@@ -24,6 +24,7 @@ var troubleScripts = map[trouble]func(*drill){
 	sourceLost:        (*drill).loseSource,
 	targetLost:        (*drill).loseTarget,
 	targetReinstalled: (*drill).reinstallTarget,
+	targetRetired:     (*drill).retireTarget,
 	nameReused:        (*drill).reuseName,
 	relayEndLost:      (*drill).loseRelayEnd,
 	failback:          (*drill).failBackAndCleanUp,

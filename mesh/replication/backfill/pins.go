@@ -65,9 +65,14 @@ func addPin(pins map[btrfs.UUID]model.Pin, origin btrfs.UUID, pin model.Pin) {
 	case !pin.IsOwners():
 		return
 	}
-	if other, isPinned := pins[origin]; !isPinned || other.EndsBefore(pin) {
-		pins[origin] = pin
+	other, isPinned := pins[origin]
+	if isPinned && pin.EndsBefore(other) {
+		pin, other = other, pin
 	}
+	if other.IsOwners() && !pin.IsOwners() { // the owner's words say more
+		pin.Note = other.Note
+	}
+	pins[origin] = pin
 }
 
 const guardNote = "before a mass change"
