@@ -238,9 +238,7 @@ func TestDrain_SaysThatHistoryOfAbsentHolderStays(t *testing.T) {
 		wantHistoryBlocked(a, "nas-b or its pool is offline")
 		preview, err := a.RemoveAppliance(a.Ctx(), control.RemoveAppliance{Appliance: "nas-b", Lost: true, DryRun: true})
 		a.Check(err)
-		if !preview.History.Shares[0].Places[0].Unknown {
-			t.Errorf("the removal previews %+v", preview.History)
-		}
+		wantWords(t, textOf(preview.Plan), "nas-b:tank cannot be read", "nas-b:tank last reported snapshots from")
 
 		b.Start()
 		time.Sleep(time.Minute)
@@ -260,6 +258,10 @@ func TestDrain_MovesHistoryAgainIntoLostReplica(t *testing.T) {
 
 func TestRemoveAppliance_NamesHistoryThatHasNotMoved(t *testing.T) {
 	withHistory(t, func(a, b, _ *meshtest.Member) {
+		preview, err := a.RemoveAppliance(a.Ctx(), control.RemoveAppliance{Appliance: "nas-b", DryRun: true})
+		a.Check(err)
+		onlyThere := len(b.Committed(a, "photos")) - len(a.SnapshotsOf())
+		wantWords(t, textOf(preview.Plan), fmt.Sprintf("photos: only this place has its %d snapshots from", onlyThere))
 		if lost := removeOldHolder(a, b); len(lost) != 1 {
 			t.Errorf("the removal names %+v, want one period", lost)
 		}

@@ -13,6 +13,7 @@ import (
 	"btrmesh/test/support/lab"
 )
 
+//test:full
 func TestDrain_MovesHistoryOfTreeDespiteKill(t *testing.T) {
 	t.Parallel()
 	const bulk = 8 << 20

@@ -104,6 +104,10 @@ func (s *survey) dropCopy(ctx context.Context, c inventory.Copy, name string, or
 	at := s.historyOfCopy(c, name).at(c.Route())
 	s.readCopy(ctx, at)
 	at.drop(origins)
+	if at.IsUnread {
+		at.Oldest = c.OldestAt
+		at.Newest = c.TakenAt
+	}
 }
 
 // drop marks the points with some origins, or all for nil.

@@ -45,6 +45,10 @@ type PlaceChange struct {
 	TakenAt []time.Time `json:"-"`                 // of each in Deleted
 	Unknown bool        `json:"unknown,omitempty"` // the place could not be asked, and may delete more
 	Room    Room        `json:"room,omitempty"`
+
+	// If Unknown is set, these are the times of the oldest and the newest snapshot that the place last reported, or zero.
+	OldestAt time.Time `json:"oldest_at,omitzero"`
+	NewestAt time.Time `json:"newest_at,omitzero"`
 }
 
 // Room says whether thinning makes the waiting runs fit into a full place. It is empty unless that was measured.

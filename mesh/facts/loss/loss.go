@@ -35,6 +35,8 @@ type Holding struct {
 	IsFiltered bool // the place ignores files
 	IsUnread   bool
 	Points     []Point // oldest first
+	// Oldest and Newest are the times of the snapshots in the last report of a place that a command gives up, or zero.
+	Oldest, Newest time.Time
 
 	Change *Change // nil unless the command concerns the task that writes here
 	// MayLoseMore means that the command may delete snapshots here that Points does not mark.

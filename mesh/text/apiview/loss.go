@@ -37,6 +37,7 @@ func (svc *Service) History(account loss.Account) *control.HistoryChange {
 			change.Places = append(change.Places, control.PlaceChange{
 				Place: svc.place(d.Place), Local: d.IsLocal, Settings: svc.settingsChange(d.Change, reaches),
 				Deleted: snapshotNames(d.Points), TakenAt: snapshotTimes(d.Points), Unknown: d.MayLoseMore, Room: rooms[d.Thinning],
+				OldestAt: d.Oldest, NewestAt: d.Newest,
 			})
 		}
 		shown.Shares = append(shown.Shares, change)

@@ -3,6 +3,7 @@ package say
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
@@ -24,7 +25,28 @@ func (s Style) DeletedHistory(h *control.HistoryChange) []control.Fact {
 
 // PlaceHistory names the periods that only a place has, which is being removed.
 func (s Style) PlaceHistory(h *control.HistoryChange) []control.Fact {
-	return append(s.lostPeriods(h, "warning", "only this place has"), s.unreadPlaces(h, "it may have snapshots that no other place has")...)
+	return s.historyOnlyIn(h, "this place")
+}
+
+// historyOnlyIn names the periods that only a place has. If that cannot be read, it names the period of its last report.
+func (s Style) historyOnlyIn(h *control.HistoryChange, place string) []control.Fact {
+	facts := append(s.lostPeriods(h, "warning", "only "+place+" has"), s.unreadPlaces(h, "it may have snapshots that no other place has")...)
+	for _, at := range byPlace(h) {
+		var oldest, newest time.Time
+		for _, c := range at.changes {
+			if !c.OldestAt.IsZero() && (oldest.IsZero() || c.OldestAt.Before(oldest)) {
+				oldest = c.OldestAt
+			}
+			if c.NewestAt.After(newest) {
+				newest = c.NewestAt
+			}
+		}
+		if !oldest.IsZero() {
+			facts = append(facts, control.Fact{Name: "unknown", Text: phrase.Sprintf("%s last reported snapshots from %s to %s",
+				glossary.Address(s.Self, at.place), s.Moment(oldest), s.Moment(newest))})
+		}
+	}
+	return facts
 }
 
 // formerDiskHistory names the periods that stay behind on the former disk of a pool.

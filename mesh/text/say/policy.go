@@ -135,8 +135,7 @@ func (s Style) DrainedHistory(d control.Drain) (facts []control.Fact) {
 			facts = append(facts, control.HintFact("hint", share.Hint))
 		}
 	}
-	return slices.Concat(facts, s.lostPeriods(d.History, "warning", "only "+d.Appliance+" has"),
-		s.unreadPlaces(d.History, "it may have snapshots that no other place has"))
+	return append(facts, s.historyOnlyIn(d.History, d.Appliance)...)
 }
 
 // SuccessorEffects lists what the choice of a successor changes besides adding tasks.
