@@ -27,6 +27,7 @@ var systemClockUsers = map[string][]string{
 	"core/clock/clock.go":               {"restore", "advance"},
 	"commands/gateways/register.go":     {"Elapsed", "markChange", "awaitRegistration"},
 	"replication/places/fetch.go":       {"awaitSnapshot"},
+	"replication/backfill/backfill.go":  {"Run"},
 	"commands/hosting/hosting.go":       {"Expire"},
 	"facts/inventory/recent.go":         {"stamp", "age"},
 	"facts/inventory/firstcopy.go":      {"markFirstCopies"},

@@ -200,11 +200,15 @@ func (d realDisk) dump(path string) (btrfstest.Dumped, error) {
 		Share      string     `json:"share"`
 		SourceName string     `json:"source_name"`
 		ShareUUID  btrfs.UUID `json:"share_uuid"`
+		Before     btrfs.UUID `json:"before"`
+		Received   time.Time  `json:"received"`
 	}
 	err = d.with(path+"/../snapshot.json", os.O_RDONLY|unix.O_NOATIME, func(f *os.File) error {
 		return json.NewDecoder(f).Decode(&sidecar)
 	})
 	v.Replica, v.ShareUUID = sidecar.Share+"@"+sidecar.SourceName, sidecar.ShareUUID
+	v.Committed = sidecar.Received
+	v.IsInserted = !sidecar.Before.IsZero()
 	return v, err
 }
 

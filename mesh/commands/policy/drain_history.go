@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
@@ -14,6 +13,7 @@ import (
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/loss"
+	"btrmesh/mesh/facts/sharetree"
 	"btrmesh/mesh/replication/backfill"
 	"btrmesh/state"
 )
@@ -137,10 +137,11 @@ func (svc *Service) moveHistories(ctx context.Context) error {
 		if !drained.Draining || !svc.Members.Has(drained.ID) {
 			continue
 		}
-		// A share goes before its parts, whose new holder keeps some snapshots only because the share's name them.
+		// A share goes before its parts, whose new holder keeps some snapshots only because those of the share list them.
 		var awaited []Move
 		for _, m := range svc.moves(r, svc.Inventory.Current(), drained.ID, r.tasks, nil) {
-			encloses := func(outer Move) bool { return outer.Pool == m.Pool && strings.HasPrefix(m.Share, outer.Share+"/") }
+			around := sharetree.NamesAround(m.Share)
+			encloses := func(outer Move) bool { return outer.Pool == m.Pool && slices.Contains(around, outer.Share) }
 			switch {
 			case m.State == Copying:
 				awaited = append(awaited, m)

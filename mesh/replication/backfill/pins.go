@@ -7,7 +7,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
-	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/mesh/facts/inventory"
 	"btrmesh/mesh/replication/places"
@@ -17,13 +16,21 @@ import (
 // The new holder stores each pin as one that the pool of the old holder has stated. The runs of the source take over those
 // that it states too, and cannot remove the others.
 
+// listedPins is the part of an item of places.Snapshots that has its pins. Release 1.3.0 sends them too.
+type listedPins struct {
+	Origin btrfs.UUID `json:"uuid"`
+	Copies []struct {
+		Pins []model.Pin `json:"pins"`
+	} `json:"copies"`
+}
+
 // readPins returns the longest pin that an owner or the guard has set on each snapshot of a copy.
 func (c *copying) readPins(ctx context.Context, of inventory.Copy) (map[btrfs.UUID]model.Pin, error) {
 	if of.ID.Holder == c.Holders.Me {
 		return c.readLocalPins(ctx, of)
 	}
 	which := places.Selector{Pool: of.PoolName, Key: string(of.ID.Key)}
-	listing, err := places.Read[control.Snapshot](ctx, c.Contact, of.ID.Holder, places.Request{Section: places.Snapshots, Replica: which})
+	listing, err := places.Read[listedPins](ctx, c.Contact, of.ID.Holder, places.Request{Section: places.Snapshots, Replica: which})
 	if err != nil {
 		return nil, c.explain(of, err)
 	}
@@ -34,7 +41,7 @@ func (c *copying) readPins(ctx context.Context, of inventory.Copy) (map[btrfs.UU
 	for _, s := range listing.Items {
 		for _, held := range s.Copies {
 			for _, pin := range held.Pins {
-				addPin(pins, s.UUID, model.Pin{Kind: model.PinKind(pin.Kind), Note: pin.Note, Until: pin.Until, Alarm: pin.Alarm})
+				addPin(pins, s.Origin, pin)
 			}
 		}
 	}

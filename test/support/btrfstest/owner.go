@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -25,6 +26,9 @@ type Dumped struct {
 	Tasks     []string   // of a source snapshot: the tasks that hold it
 	Replica   string     // of a received snapshot: SHARE@SOURCE, according to its sidecar
 	ShareUUID btrfs.UUID // of a received snapshot, according to its sidecar
+
+	Committed  time.Time // likewise
+	IsInserted bool      // likewise; see receive.Subject.Before
 }
 
 // Dump returns all shares, source snapshots and committed snapshots in no particular order.
@@ -48,6 +52,7 @@ func (f *Fake) Dump() ([]Dumped, error) {
 		for _, s := range r.snapshots {
 			add(f.volumes[s.UUID], Dumped{
 				Path: path.Join(r.path, s.Dir, "data"), Replica: s.Share + "@" + s.SourceName, ShareUUID: s.ShareUUID,
+				Committed: s.Received, IsInserted: !s.Before.IsZero(),
 			})
 		}
 	}

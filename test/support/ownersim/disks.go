@@ -178,12 +178,30 @@ func (s *sim) readDisk(p place) volumes {
 	dump, err := p.disk().Dump()
 	s.must(err)
 	slices.SortFunc(dump, func(a, b btrfstest.Dumped) int { return cmp.Compare(a.ID, b.ID) })
+	orderInsertions(dump)
 	list := make(volumes, 0, len(dump))
 	for _, d := range dump {
 		d.Replica = p.on.presentName(d.Replica)
 		list = append(list, s.identifyIgnoring(d, p))
 	}
 	return list
+}
+
+// orderInsertions gives the snapshots that a drain has inserted their positions in their replicas. Their subvolumes are
+// younger than those of their successors.
+func orderInsertions(dump []btrfstest.Dumped) {
+	for i := range dump {
+		if !dump[i].IsInserted {
+			continue
+		}
+		at := i
+		for j, other := range slices.Backward(dump[:i]) {
+			if other.Replica == dump[at].Replica && other.Committed.After(dump[at].Committed) {
+				dump[j], dump[at] = dump[at], dump[j]
+				at = j
+			}
+		}
+	}
 }
 
 // presentName returns the name of a replica whose source may have been replaced since it wrote the name.
