@@ -193,6 +193,7 @@ func TestDrain_FillsTheGapsOfSecondHolder(t *testing.T) {
 		keep := a.Shown(second).KeepTarget
 		a.Set(second, `{"keep_target": "last=3"}`)
 
+		wantHistoryBlocked(a, "nas-c keeps a shorter history") // the preview knows that too
 		drainTo(a, "nas-c")
 		drain := wantHistoryBlocked(a, "nas-c keeps a shorter history")
 		if hint := drain.Shares[0].Hint.String(); !strings.Contains(hint, "task edit "+second+" --keep-target "+keep) {

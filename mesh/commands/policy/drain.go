@@ -54,6 +54,7 @@ func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, drain
 	if r.peer(successor).Trust == state.TrustWithdrawn {
 		return Drain{}, ErrTrustWithdrawn
 	}
+	hasBegun := r.peer(holder).Draining
 	trustsSuccessor := !successor.IsZero() && svc.trust(r)[successor] != state.TrustGiven
 	if err := svc.setDraining(&r, holder, successor, draining, dry); err != nil {
 		return Drain{}, err
@@ -90,6 +91,9 @@ func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, drain
 		}
 	}
 	drain.Moves = svc.moves(r, inv, holder, all, result.Changes)
+	if dry && !hasBegun {
+		svc.previewHistories(ctx, drain.Moves)
+	}
 	return drain, svc.accountForHistory(ctx, holder, &drain)
 }
 

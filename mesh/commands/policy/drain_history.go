@@ -56,15 +56,34 @@ func (svc *Service) withHistory(move Move, r records, inv *inventory.Inventory, 
 		move.State = HistoryStuck
 		move.Obstacle = HolderAway
 	default:
-		move.State = CopyingHistory
-		move.History = svc.Backfill.Progress(job)
 		move.job = job
-	}
-	if err := move.History.Err; err != nil && !errors.Is(err, backfill.ErrPaused) {
-		move.State = HistoryStuck
-		move.Obstacle = BackfillEnded
+		move.setHistory(svc.Backfill.Progress(job))
 	}
 	return move
+}
+
+// setHistory gives m the state of its unfinished job.
+func (m *Move) setHistory(progress backfill.Progress) {
+	m.State = CopyingHistory
+	m.History = progress
+	if progress.Err != nil && !errors.Is(progress.Err, backfill.ErrPaused) {
+		m.State = HistoryStuck
+		m.Obstacle = BackfillEnded
+	}
+}
+
+// previewHistories compares the copies that a drain which has not begun would backfill at once.
+func (svc *Service) previewHistories(ctx context.Context, moves []Move) {
+	for i, m := range moves {
+		if m.State != CopyingHistory {
+			continue
+		}
+		progress, isComplete := svc.Backfill.Preview(ctx, m.job)
+		moves[i].setHistory(progress)
+		if isComplete {
+			moves[i].State = Moved
+		}
+	}
 }
 
 // possibleBackfills returns a job for each replacement that an enabled task of this appliance writes into a pool.

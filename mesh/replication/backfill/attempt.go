@@ -103,7 +103,6 @@ func historyOf(listed []places.Snapshot) []model.Snapshot {
 
 // copySnapshots sends the missing snapshots. It lists the new copy before each, because its task prunes it meanwhile.
 func (c *copying) copySnapshots(ctx context.Context, bins int) (LeftOutError, error) {
-	isPinned := func(origin btrfs.UUID) bool { return c.pins[origin].Kind != "" }
 	isSent := func(origin btrfs.UUID) bool { return c.tried.sent[origin] }
 	for {
 		listed, err := c.list(ctx, c.To)
@@ -111,7 +110,7 @@ func (c *copying) copySnapshots(ctx context.Context, bins int) (LeftOutError, er
 			return LeftOutError{}, err
 		}
 		h := compare(c.Task.ShareUUID, c.from, historyOf(listed))
-		missing, left := h.missing(c.keep, isPinned, isSent, c.Now())
+		missing, left := h.missing(c.keep, c.isPinned, isSent, c.Now())
 		c.setProgress(c.Job, Progress{Snapshots: len(missing), Bins: bins})
 		if len(missing) == 0 {
 			return left, nil

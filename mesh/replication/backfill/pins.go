@@ -84,24 +84,31 @@ func addPin(pins map[btrfs.UUID]model.Pin, origin btrfs.UUID, pin model.Pin) {
 
 const guardNote = "before a mass change"
 
-// copyPins states the pins of the snapshots that the new copy already has.
-func (c *copying) copyPins(ctx context.Context) error {
+// missingPins returns the statements of the pins that the new copy lacks.
+func (c *copying) missingPins(ctx context.Context) (missing []wire.Pin, _ error) {
 	if len(c.pins) == 0 {
-		return nil
+		return nil, nil
 	}
 	present, err := c.readPins(ctx, c.To)
 	if err != nil {
+		return nil, err
+	}
+	for origin, pin := range c.pins {
+		if other, isPinned := present[origin]; !isPinned || pinOutlasts(pin, other) {
+			missing = append(missing, c.stated(origin))
+		}
+	}
+	return missing, nil
+}
+
+// copyPins states the pins of the snapshots that the new copy already has.
+func (c *copying) copyPins(ctx context.Context) error {
+	missing, err := c.missingPins(ctx)
+	if err != nil || len(missing) == 0 {
 		return err
 	}
 	offer := c.offer()
-	for origin, pin := range c.pins {
-		if other, isPinned := present[origin]; !isPinned || pinOutlasts(pin, other) {
-			offer.Pins.List = append(offer.Pins.List, c.stated(origin))
-		}
-	}
-	if len(offer.Pins.List) == 0 {
-		return nil
-	}
+	offer.Pins.List = missing
 	have, err := c.ask(ctx, offer)
 	if err == nil && !have.Inserts {
 		return ErrOldRelease
@@ -116,6 +123,8 @@ func pinOutlasts(pin, other model.Pin) bool {
 	}
 	return other.EndsBefore(pin)
 }
+
+func (c *copying) isPinned(origin btrfs.UUID) bool { return c.pins[origin].Kind != "" }
 
 func (c *copying) stated(origin btrfs.UUID) wire.Pin {
 	return catalog.StatePin(origin, c.pins[origin], c.Now())
