@@ -187,8 +187,7 @@ func TestDrain_FillsTheGapsOfSecondHolder(t *testing.T) {
 		a.EditEachMinute(5, 6)
 		_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: second})
 		a.Check(err)
-		_, err = a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"})
-		a.Check(err)
+		a.MustEditPolicy(control.SetPolicy{Name: "everything", Enabled: new(false)})
 		a.EditEachMinute(7, 7)
 		keep := a.Shown(second).KeepTarget
 		a.Set(second, `{"keep_target": "last=3"}`)
