@@ -35,6 +35,8 @@ type Holding struct {
 	IsFiltered bool // the place ignores files
 	IsUnread   bool
 	Points     []Point // oldest first
+	// Oldest and Newest are the times of the snapshots in the last report of a place that a command gives up, or zero.
+	Oldest, Newest time.Time
 
 	Change *Change // nil unless the command concerns the task that writes here
 	// MayLoseMore means that the command may delete snapshots here that Points does not mark.
@@ -181,4 +183,14 @@ func remainderOf(h History) remainder {
 		}
 	}
 	return r
+}
+
+// MayLoseStates reports whether a state is lost, remains only without its ignored files, or is in a place that was not read.
+func (s Share) MayLoseStates() bool {
+	return len(s.Gone)+len(s.Filtered) > 0 || slices.ContainsFunc(s.Deletions, func(d Deletion) bool { return d.MayLoseMore })
+}
+
+// Only returns the part of a that concerns some shares.
+func (a Account) Only(isWanted func(Share) bool) Account {
+	return Account{Shares: seq.Filter(a.Shares, isWanted)}
 }
