@@ -23,7 +23,7 @@ type Config struct {
 	Socket   string        // path of the unix socket of the local API
 	Listen   string        // UDP address and port, such as ":7945"
 	Pools    []pools.Place // empty: mounted btrfs file systems with a label
-	Discover bool          // announce this appliance on the local network (mDNS)
+	Discover bool          // announce this appliance, and look for silent members, on the local network (mDNS)
 	Version  string
 	Log      *slog.Logger
 	Zone     func() *time.Location     // returns the current time zone for task windows

@@ -82,7 +82,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.Interfaces, Came: n.wakeUp, Now: n.now,
+		Interfaces: p.Interfaces, Locate: p.Locate, Came: n.wakeUp, Now: n.now,
 		Heard: func(peer certs.ID, pools []wire.PoolInfo) {
 			n.services.Source.NoticeDisks(peer, pools)
 			n.services.Source.NoticeGrants(peer, pools)

@@ -53,7 +53,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
 		n.services.Operations.Run, n.services.VaultJobs.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL, n.gateways.Run,
 		n.periodic(warning.Interval, "conditions", n.services.Warnings.Poll), n.services.Warnings.FollowChanges, n.services.Inventory.Watch,
-		n.followLimits,
+		n.followLimits, n.peers.FindMoved,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
 		n.periodic(10*time.Second, "failovers", n.services.Tasks.ResumeSuperseded),
 		n.periodic(policy.Interval, "relays", n.services.Tasks.FollowParts),

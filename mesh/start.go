@@ -22,6 +22,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/stall"
 	"btrmesh/mesh/api"
+	"btrmesh/mesh/cluster/discover"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/platform"
@@ -262,6 +263,11 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 		return fail.Listen(err)
 	}
 	p.Conn, p.Interfaces, p.opened = conn, net.InterfaceAddrs, append(p.opened, conn)
+	if cfg.Discover {
+		p.Locate = func(ctx context.Context) (map[certs.ID][]string, error) {
+			return discover.Locate(ctx, p.Identity.ID(), cfg.Log)
+		}
+	}
 	if p.TCP, err = open.Listen(ctx, "tcp", conn.LocalAddr().String()); err != nil {
 		cfg.Log.Warn("cannot listen on TCP, using QUIC only", "err", err)
 	} else {

@@ -20,6 +20,22 @@ func (e *Endpoint) DialBack(ctx context.Context, peer certs.ID, addresses []stri
 	if err != nil {
 		return err
 	}
+	return e.adopt(ctx, l)
+}
+
+// DialAt connects to peer at addresses that Config.Addresses does not know, over UDP or else TCP. Anyone may have supplied them:
+// the handshake proves the peer's key, and a failure leaves no trace in the errors or timing of other dials.
+func (e *Endpoint) DialAt(ctx context.Context, peer certs.ID, addresses []string) error {
+	l, err := e.dialEither(ctx, peer, func(certs.ID) []string { return addresses })
+	if err != nil {
+		e.reportRefusal(err)
+		return err
+	}
+	return e.adopt(ctx, l)
+}
+
+// adopt registers and serves a control connection that no caller waits for.
+func (e *Endpoint) adopt(ctx context.Context, l *link) error {
 	if err := e.admit(l); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ const pathStagger = time.Second
 // never answers on the first two, so the last does not wait for them to time out.
 func (e *Endpoint) dialAny(ctx context.Context, peer certs.ID) (*link, error) {
 	if e.c.TCP == nil || len(e.routesTo(peer, certs.ID{})) == 0 {
-		return e.dialEither(ctx, peer)
+		return e.dialEither(ctx, peer, e.c.Addresses)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

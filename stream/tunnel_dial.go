@@ -21,12 +21,12 @@ var errNoUDP = errors.New("no answer over udp")
 
 // dialEither dials over UDP and falls back to a tunnel if there is no answer. If both fail, it
 // returns the UDP error unless the peer replied through the tunnel.
-func (e *Endpoint) dialEither(ctx context.Context, peer certs.ID) (*link, error) {
-	l, err := e.dialUDP(ctx, peer)
+func (e *Endpoint) dialEither(ctx context.Context, peer certs.ID, addresses func(certs.ID) []string) (*link, error) {
+	l, err := e.dialAddresses(ctx, peer, addresses(peer))
 	if e.c.TCP == nil || !unanswered(err) {
 		return l, err
 	}
-	l, tunnelErr := e.dialTunnel(ctx, peer)
+	l, tunnelErr := e.dialTunnelAt(ctx, peer, addresses(peer))
 	if tunnelErr == nil || isAnswer(tunnelErr) {
 		return l, tunnelErr
 	}
@@ -35,9 +35,13 @@ func (e *Endpoint) dialEither(ctx context.Context, peer certs.ID) (*link, error)
 
 // dialTunnel tries the addresses of peer over TCP.
 func (e *Endpoint) dialTunnel(ctx context.Context, peer certs.ID) (*link, error) {
+	return e.dialTunnelAt(ctx, peer, e.c.Addresses(peer))
+}
+
+func (e *Endpoint) dialTunnelAt(ctx context.Context, peer certs.ID, addresses []string) (*link, error) {
 	ctx, cancel := context.WithTimeout(ctx, tunnelTimeout)
 	defer cancel()
-	return race(ctx, peer, e.c.Addresses(peer), func(ctx context.Context, addr netip.AddrPort) (*link, error) {
+	return race(ctx, peer, addresses, func(ctx context.Context, addr netip.AddrPort) (*link, error) {
 		return e.tryTunnel(ctx, peer, addr)
 	}, func(l *link) { l.close(wire.CodeSuperseded, "another address was faster") })
 }

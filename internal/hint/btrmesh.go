@@ -127,3 +127,8 @@ var (
 func reader(name string) Hint { return single(Command{Name: name}) }
 
 func admin(name string) Hint { return reader(name).AsRoot() }
+
+// MovedAddress returns the hint for a silent member that the daemon could not find on the local network.
+func MovedAddress(name string) Hint {
+	return ApplianceAddress.For(name, "add").ForBlank("HOST").Intro("if its address has changed")
+}

@@ -46,9 +46,9 @@ var (
 			hint.ApplianceLanes.For("{appliance}", "auto")),
 		says("{replaced} does not answer: its address is used by another appliance, {other}.",
 			step.InviteSuccessor("{replaced}").Intro("if {replaced} was reinstalled"),
+			hint.MovedAddress("{replaced}"),
 			hint.ApplianceRemove.For("{replaced}").Switch("--lost").AsLastResort()),
-		says("{appliance} did not answer at {tried}.", hint.Status.For("{appliance}"),
-			hint.ApplianceAddress.For("{appliance}", "add").ForBlank("HOST").Intro("if its address has changed")),
+		says("{appliance} did not answer at {tried}.", hint.Status.For("{appliance}"), hint.MovedAddress("{appliance}")),
 		says("{address} did not answer at {tried}.\nis the daemon running there, and is its port open?",
 			hint.Gateway.Help().Intro("if it is behind NAT in another home, it needs a gateway")),
 		says("{appliance} has no known address."))

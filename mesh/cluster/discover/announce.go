@@ -12,10 +12,10 @@ import (
 )
 
 // rescanInterval is how often Announce checks for changed interfaces, addresses or presence.
-const rescanInterval = 30 * time.Second
+const rescanInterval = 10 * time.Second
 
 // Announce answers mDNS queries for appliances on every interface until ctx is done. It
-// calls presence from the calling goroutine, immediately and then about every 30
+// calls presence from the calling goroutine, immediately and then about every 10
 // seconds, to pick up a new name or mesh. If multicast is unavailable or the presence
 // is invalid, it logs a warning and keeps retrying.
 func Announce(ctx context.Context, presence func() Presence, log *slog.Logger) {

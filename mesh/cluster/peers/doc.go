@@ -15,6 +15,7 @@
 //   - Status queries go to the targets every minute, and to about four other members per minute.
 //   - The whole mesh dials its offline members about 16 times after a member comes or goes, and then 4 times per round of up to
 //     30 seconds.
+//   - While a member is silent, the local network is searched for it, at intervals that double from 5 seconds to 5 minutes.
 //   - After three failures, a task whose target is offline is retried every 10 minutes, and 2 seconds after the target returns.
 //
 // # Overload

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -110,6 +111,9 @@ type Config struct {
 	Heard      func(certs.ID, []wire.PoolInfo) // called with the pools that a peer reports
 	Looked     func()                          // called after each poll, every few seconds
 	Now        func() time.Time                // the wall clock; nil means that of the system
+
+	// Locate searches the local network for FindMoved. It is nil if discovery is off.
+	Locate func(context.Context) (map[certs.ID][]string, error)
 }
 
 // Set tracks the reachability, addresses and status of peers. It is safe for concurrent use.

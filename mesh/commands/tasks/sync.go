@@ -406,5 +406,6 @@ func (svc *Service) outageOf(t state.Task) error {
 
 func (svc *Service) doesNotAnswer(target certs.ID) error {
 	name := svc.Peers.NameOf(target)
-	return problem.Errorf(problem.CodePeerUnreachable, "%s does not answer.", name).Hint(hint.Status.For(name))
+	return problem.Errorf(problem.CodePeerUnreachable, "%s does not answer.", name).
+		Hint(hint.Status.For(name)).Hint(hint.MovedAddress(name))
 }

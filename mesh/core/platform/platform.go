@@ -28,6 +28,10 @@ type Resources struct {
 	Loopback   func(context.Context) (net.PacketConn, error) // opens a socket for copies between local pools
 	Interfaces func() ([]net.Addr, error)                    // lists host addresses; nil in simulations
 
+	// Locate searches the local network, and returns the unauthenticated host:port that appliances announce. It is nil if
+	// discovery is off.
+	Locate func(context.Context) (map[certs.ID][]string, error)
+
 	// These are nil outside simulations.
 	DialTCP    func(ctx context.Context, address string) (net.Conn, error)
 	DialBucket func(ctx context.Context, network, address string) (net.Conn, error)

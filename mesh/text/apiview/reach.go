@@ -42,12 +42,7 @@ func (svc *Service) Unreachable(id certs.ID) control.Condition {
 }
 
 // SilentHints returns the hints for a member that does not answer.
-func SilentHints(name string) hint.List { return hint.List{hint.Ping.For(name), AddressHint(name)} }
-
-// AddressHint returns the hint for a member that may have moved.
-func AddressHint(name string) hint.Hint {
-	return hint.ApplianceAddress.For(name, "add").ForBlank("HOST").Intro("if its address has changed")
-}
+func SilentHints(name string) hint.List { return hint.List{hint.Ping.For(name), hint.MovedAddress(name)} }
 
 // ExplainUnreachable gives the error of a request the cause and the hints of Unreachable, if that applies.
 func (svc *Service) ExplainUnreachable(id certs.ID, err error) error {

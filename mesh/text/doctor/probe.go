@@ -51,7 +51,7 @@ func (svc *Service) checkReach(ctx context.Context, others []control.Appliance) 
 		return &control.Condition{Level: control.Critical, Text: problem.AsError(err).Msg, Hints: hint.List{
 			hint.Status.AsRoot().On(p.Name),
 			open.On(p.Name).Intro("if a firewall blocks the port,"),
-			apiview.AddressHint(p.Name),
+			hint.MovedAddress(p.Name),
 		}}
 	})
 }

@@ -52,6 +52,8 @@ type Cluster struct {
 	mu     sync.Mutex
 	drop   func(simnet.Packet) bool // drop filter; nil delivers every packet
 	silent map[string]bool          // addresses disconnected from the network
+
+	announced func() map[certs.ID][]string // see Announce
 }
 
 // Member is one simulated appliance. Its key, store and pools survive restarts.
@@ -275,7 +277,7 @@ func (m *Member) Start() {
 	}
 	p := platform.Resources{
 		Identity: m.Identity, Loopback: m.Cluster.localSocket, Store: m.Store, Pools: found, Conn: m.Conn, StreamVersion: 1,
-		Clock: m.wallClock, DialBucket: m.Cluster.dialBucket,
+		Clock: m.wallClock, DialBucket: m.Cluster.dialBucket, Locate: m.Cluster.locate,
 	}
 	if m.hasTCP {
 		p.TCP = m.Cluster.TCP.Listen(netip.MustParseAddrPort(m.Addr()))
