@@ -29,10 +29,15 @@ func TestPolicy_ReplacesOfflineTargetAndReportsSurplus(t *testing.T) {
 		meshtest.WantProtection("safe", a)
 		f.Nodes[1].Start()
 		time.Sleep(time.Minute)
+		a.WantTasks("photos-nas-c photos-nas-d")
+
+		_, err := a.EnableTask(a.Ctx(), control.TaskRequest{Task: "photos-nas-b"})
+		a.Check(err)
+		time.Sleep(time.Minute)
 		a.WantMention("photos has 3 copies")
 		a.WantTasks("photos-nas-b photos-nas-c photos-nas-d")
 
-		_, err := a.DismissNotice(a.Ctx(), control.DismissNotice{Code: "policy.surplus"})
+		_, err = a.DismissNotice(a.Ctx(), control.DismissNotice{Code: "policy.surplus"})
 		a.Check(err)
 		if warnings := a.Overview().Warnings; len(warnings) > 0 {
 			f.T.Errorf("after dismissing: %v", warnings)

@@ -179,7 +179,8 @@ func (svc *Service) observeTask(t state.Task, role state.Role, inv *inventory.In
 	if role == shares.Copy && observed.Phase == task.Disabled { // the next takeover resumes it
 		observed.Phase = task.Retired
 	}
-	if t.Failures > 0 && svc.isRefusedByTarget(t) {
+	observed.Failing = t.Failures > 0
+	if observed.Failing && svc.isRefusedByTarget(t) {
 		observed.RefusedSince = t.FailingSince
 	}
 	return observed

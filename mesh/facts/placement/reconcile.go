@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
@@ -12,9 +11,6 @@ import (
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
-
-// settleTime is how long a source must have been connected before it judges others to be offline.
-const settleTime = 10 * time.Minute
 
 type reconciler struct {
 	World
@@ -113,8 +109,9 @@ func (r *reconciler) archive(s Share, isUnwanted func(Task) bool) {
 func (r *reconciler) apply(p state.Policy) {
 	r.noteUnmatched(p)
 	goals := r.selectShares(p)
+	givenUp := r.findGivenUp(p, goals)
 	for i := range goals {
-		r.count(p, &goals[i])
+		r.count(p, &goals[i], givenUp)
 	}
 	// Every share gets its first copy before any gets a second.
 	for round := range int(p.Copies) {
@@ -126,6 +123,7 @@ func (r *reconciler) apply(p state.Policy) {
 			}
 		}
 	}
+	r.endReplaced(p, goals, givenUp)
 	for i := range goals {
 		r.joinParent(p, &goals[i])
 		r.tidy(goals[i])
@@ -154,7 +152,7 @@ func (r *reconciler) isWithParent(g Goal, t Task) bool {
 
 // count sets the tasks that count as copies: one per rotating disk, or else one per appliance that is not given up.
 // A task that the operator has disabled keeps its place if the policy chose it.
-func (r *reconciler) count(p state.Policy, g *Goal) {
+func (r *reconciler) count(p state.Policy, g *Goal, givenUp map[heldShare]bool) {
 	g.Rotates = p.Settings.MayBeAway()
 	for _, t := range r.tasks[g.Share.UUID] {
 		holder, isMember := r.holders[t.Target]
@@ -169,22 +167,11 @@ func (r *reconciler) count(p state.Policy, g *Goal) {
 		case model.IsVault(t.TargetPool) && !slices.Contains(p.Targets, t.place()): // it stands in for no other place
 		case NamesOnlyVaults(p) && !model.IsVault(t.TargetPool):
 		case !t.Phase.Runs() && (t.Policy != p.Name || len(p.Targets) > 0):
-		case len(p.Targets) == 0 && (t.Target == r.Source || r.isGivenUp(t, p.ReplaceAfter)):
+		case len(p.Targets) == 0 && (t.Target == r.Source || givenUp[heldShare{g.root(), t.Target}]):
 		default:
 			g.Tasks = append(g.Tasks, t)
 		}
 	}
-}
-
-// isGivenUp reports whether the target of t has been offline or refusing for too long.
-func (r *reconciler) isGivenUp(t Task, after time.Duration) bool {
-	if after == 0 || r.Starved || r.ConnectedFor < min(after, settleTime) {
-		return false
-	}
-	holder := r.holders[t.Target]
-	offline := !holder.Online && r.Now.Sub(holder.LastSeen) >= after+t.MayBeAway
-	refusing := !t.RefusedSince.IsZero() && r.Now.Sub(t.RefusedSince) >= after
-	return offline || refusing
 }
 
 // surplus returns the name of a task that p would not create again, or "".

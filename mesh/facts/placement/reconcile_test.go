@@ -62,6 +62,13 @@ func (m *mesh) goOffline(i int, since time.Duration) {
 	m.Holders[i].Online, m.Holders[i].Pools, m.Holders[i].LastSeen = false, nil, m.Now.Add(-since)
 }
 
+// replace places the shares, lets the holder refuse task i for too long, and adds the replacements.
+func (m *mesh) replace(i int) {
+	m.step()
+	m.tasks[i].RefusedSince = m.Now.Add(-m.policy.ReplaceAfter)
+	m.step()
+}
+
 // restore makes share i a restored copy of another.
 func (m *mesh) restore(i int, original string) {
 	m.Shares[i].ByProduct = Restored
@@ -106,6 +113,16 @@ func TestReconcile_Cases(t *testing.T) {
 		{"briefly offline", "a", "a:3", func(m *mesh) { m.step(); m.goOffline(3, 2*parse.Day) }},
 		{"long offline", "a", "a:3 a:2", func(m *mesh) { m.step(); m.goOffline(3, 3*parse.Day) }},
 		{"long full", "a", "a:3 a:2", func(m *mesh) { m.step(); m.tasks[0].RefusedSince = m.Now.Add(-3 * parse.Day) }},
+		{"replaced", "a", "a:2", func(m *mesh) { m.replace(0); m.tasks[1].Confirmed = true }},
+		{"replacement fails", "a", "a:3 a:2", func(m *mesh) { m.replace(0); m.tasks[1].Confirmed, m.tasks[1].Failing = true, true }},
+		{"replaced task of the owner", "a", "a:3 a:2", func(m *mesh) { m.replace(0); m.tasks[0].Policy, m.tasks[1].Confirmed = "", true }},
+		{"one of two replaced", "a", "a:3 a:2 a:1", func(m *mesh) { m.policy.Copies = 2; m.replace(0); m.tasks[1].Confirmed = true }},
+		{"a refused part takes its share along", "a a/b", "a:3 a/b:3 a:2 a/b:2", func(m *mesh) { m.replace(1) }},
+		{"replacement lacks a part", "a a/b", "a:3 a/b:3 a:2 a/b:2", func(m *mesh) { m.replace(0); m.tasks[2].Confirmed = true }},
+		{"replaced with its part", "a a/b", "a:2 a/b:2", func(m *mesh) {
+			m.replace(0)
+			m.tasks[2].Confirmed, m.tasks[3].Confirmed = true, true
+		}},
 		{"cut off", "a", "a:3", func(m *mesh) { m.step(); m.goOffline(3, parse.Week); m.ConnectedFor = time.Minute }},
 		{"removed", "a", "a:2", func(m *mesh) { m.step(); m.Holders = m.Holders[:3] }},
 		{"untrusted", "a", "a:2", func(m *mesh) { m.Holders[3].Trust = state.TrustUndecided }},

@@ -111,6 +111,7 @@ type Task struct {
 	Scope            task.Scope
 	Stored           bool          // its first copy was committed
 	Confirmed        bool          // the target reports an intact, current copy
+	Failing          bool          // its last run failed
 	MayBeAway        time.Duration // for how long its place may be off
 	RefusedSince     time.Time     // zero unless the target is full or otherwise refuses it
 }
