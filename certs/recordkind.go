@@ -37,10 +37,11 @@ type Reason uint8
 
 // The reasons for a removal.
 const (
-	Left        Reason = 1 // the appliance revoked itself
+	Left        Reason = 1 // the appliance revoked itself, and still had all its shares
 	Removed     Reason = 2 // no longer wanted
 	Lost        Reason = 3 // stolen or missing
 	Compromised Reason = 4 // its key may have leaked
+	Retired     Reason = 5 // no longer wanted, and it still had all its shares
 )
 
 // String returns the lowercase name of the reason, or "reason-N" if it is unknown.
@@ -54,6 +55,8 @@ func (r Reason) String() string {
 		return "lost"
 	case Compromised:
 		return "compromised"
+	case Retired:
+		return "retired"
 	default:
 		return "reason-" + strconv.Itoa(int(r))
 	}

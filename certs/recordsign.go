@@ -21,7 +21,7 @@ func (i *Identity) Genesis(name string, at time.Time) (Record, error) {
 // Revoke signs the permanent removal of subject from the mesh. keeps lists the
 // admissions signed by subject that remain valid. One record holds 24 of them, so
 // Revoke may return several records, which should be applied together. The reason
-// should be [Left] if and only if subject is this appliance.
+// may be [Left] only if subject is this appliance.
 func (i *Identity) Revoke(mesh MeshID, subject ID, reason Reason, keeps []RecordHash, at time.Time) ([]Record, error) {
 	keeps = slices.Clone(keeps)
 	slices.SortFunc(keeps, RecordHash.Compare)

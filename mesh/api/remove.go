@@ -20,16 +20,16 @@ func (a *API) RemoveAppliance(ctx context.Context, req control.RemoveAppliance) 
 		return control.MemberChange{}, err
 	}
 	if p.ID == a.Me {
-		return a.removeMember(p, req)
+		return a.removeMember(ctx, p, req)
 	}
-	places, err := a.placesLeavingWith(p, isFormer, req)
+	places, err := a.placesLeavingWith(ctx, p, isFormer, req)
 	if err != nil {
 		return control.MemberChange{}, err
 	}
 	change := control.MemberChange{Appliance: p.Name, ID: p.ID.String(), Plan: req.Would("stop waiting for %s", p.Name)}
 	removal, err := a.removePlaces(ctx, places, func() (_ policy.GivenUp, err error) {
 		if !isFormer { // this comes first, so that no policy chooses it again
-			if change, err = a.removeMember(p, req); err != nil {
+			if change, err = a.removeMember(ctx, p, req); err != nil {
 				return policy.GivenUp{}, err
 			}
 		}
@@ -67,10 +67,10 @@ func (a *API) resolveAnyMember(given string) (p state.Peer, isFormer bool, err e
 }
 
 // placesLeavingWith returns an appliance and those that a request removes with it.
-func (a *API) placesLeavingWith(p state.Peer, isFormer bool, req control.RemoveAppliance) ([]state.PolicyTarget, error) {
+func (a *API) placesLeavingWith(ctx context.Context, p state.Peer, isFormer bool, req control.RemoveAppliance) ([]state.PolicyTarget, error) {
 	places := []state.PolicyTarget{{Appliance: p.ID}}
 	if !isFormer {
-		removal, err := a.svc.Roster.Remove(p, req.Also, req.Lost, true)
+		removal, err := a.svc.Roster.Remove(ctx, p, req.Also, req.Lost, true)
 		for _, m := range removal.Also {
 			places = append(places, state.PolicyTarget{Appliance: m.ID})
 		}
@@ -90,9 +90,9 @@ func (a *API) placesLeavingWith(p state.Peer, isFormer bool, req control.RemoveA
 	return places, nil
 }
 
-func (a *API) removeMember(p state.Peer, req control.RemoveAppliance) (control.MemberChange, error) {
+func (a *API) removeMember(ctx context.Context, p state.Peer, req control.RemoveAppliance) (control.MemberChange, error) {
 	decided := a.HeldAgainst(p.Name)
-	removal, err := a.svc.Roster.Remove(p, req.Also, req.Lost, req.DryRun)
+	removal, err := a.svc.Roster.Remove(ctx, p, req.Also, req.Lost, req.DryRun)
 	if err != nil {
 		return control.MemberChange{}, err
 	}

@@ -300,7 +300,7 @@ func New(a Appliance) *Set {
 	})
 	s.Roster = roster.New(roster.Deps{
 		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Runs: a.Runs, Limits: a.Limits,
-		Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
+		Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
 	})
 	s.Apply = manifest.New(manifest.Deps{
 		Me: a.Me, Store: a.Store, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Now: a.Now,

@@ -125,7 +125,7 @@ func TestRegistry_RemoveAfterKeep(t *testing.T) {
 	a := newAppliance(t)
 	a.invite(t)
 	b, c := a.admit(t, "nas-b"), a.admit(t, "nas-c")
-	if err := errors.Join(a.Remove(false, b), a.Keep(b)); err != nil || !a.Has(b) {
+	if err := errors.Join(a.Remove(map[certs.ID]certs.Reason{b: certs.Removed}), a.Keep(b)); err != nil || !a.Has(b) {
 		t.Errorf("after Keep: error %v, member %v", err, a.Has(b))
 	}
 	if err := a.Remove(true, b); err != nil || a.Has(b) || !a.Has(c) {

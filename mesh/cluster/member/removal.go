@@ -1,25 +1,20 @@
 package member
 
 import (
+	"maps"
 	"slices"
 
 	"btrmesh/certs"
 	"btrmesh/state"
 )
 
-// Remove permanently removes appliances from the mesh; lost marks them as lost or stolen. Members
+// Remove permanently removes appliances from the mesh, each for its reason. Members
 // that they admitted remain unless they are also listed.
-func (r *Registry) Remove(lost bool, gone ...certs.ID) error {
+func (r *Registry) Remove(reasons map[certs.ID]certs.Reason) error {
+	gone := slices.SortedFunc(maps.Keys(reasons), certs.ID.Compare)
 	var signed []certs.Record
 	for _, id := range gone {
-		reason := certs.Removed
-		switch {
-		case id == r.me:
-			reason = certs.Left
-		case lost:
-			reason = certs.Lost
-		}
-		records, err := r.cfg.Identity.Revoke(r.Snapshot().Mesh, id, reason, r.Snapshot().keptOf(id, gone), r.cfg.Now())
+		records, err := r.cfg.Identity.Revoke(r.Snapshot().Mesh, id, reasons[id], r.Snapshot().keptOf(id, gone), r.cfg.Now())
 		if err != nil {
 			return err
 		}

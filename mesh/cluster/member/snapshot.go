@@ -61,6 +61,16 @@ func (s *Snapshot) AdmittedBy(id certs.ID) []certs.Member {
 	return slices.DeleteFunc(s.But(id), func(m certs.Member) bool { return m.AdmittedBy != id })
 }
 
+// Retired returns the former members that still had their shares when they left.
+func (s *Snapshot) Retired() (ids []certs.ID) {
+	for id, r := range s.Removed {
+		if (r.Reason == certs.Left || r.Reason == certs.Retired) && !s.Has(id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // WhyOut explains why an appliance is not a member, including who removed it and when.
 func (s *Snapshot) WhyOut(id certs.ID) string {
 	r, ok := s.Removed[id]

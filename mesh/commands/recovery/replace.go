@@ -82,7 +82,7 @@ func (svc *Service) replaceSource(ctx context.Context, lost, successor state.Pee
 	}
 	if svc.Members.Has(lost.ID) {
 		event.ApplianceRemoved(lost.Name, lost.ID.Short(), true, nil).Publish(svc.Log)
-		if err := svc.Members.Remove(true, lost.ID); err != nil {
+		if err := svc.Members.Remove(map[certs.ID]certs.Reason{lost.ID: certs.Lost}); err != nil {
 			return nil, err
 		}
 	}

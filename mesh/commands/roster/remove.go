@@ -1,7 +1,9 @@
 package roster
 
 import (
+	"context"
 	"slices"
+	"time"
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
@@ -10,8 +12,13 @@ import (
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/runs"
 	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
+
+// lastReportTimeout is how long a member that is being removed has for its last report. Its disks may have to spin up.
+const lastReportTimeout = 20 * time.Second
 
 // Removal is the result of Remove.
 type Removal struct {
@@ -27,7 +34,7 @@ type Removal struct {
 
 // Remove permanently removes a member, which may be this appliance, from the mesh. also has the names or
 // IDs of members that it admitted and that are removed with it.
-func (svc *Service) Remove(p state.Peer, also []string, lost, dry bool) (Removal, error) {
+func (svc *Service) Remove(ctx context.Context, p state.Peer, also []string, lost, dry bool) (Removal, error) {
 	now := svc.Members.Snapshot()
 	if !now.Has(p.ID) {
 		return Removal{}, problem.Errorf(problem.CodePeerRemoved, "%s is not a member of a mesh.", p.Name)
@@ -49,12 +56,51 @@ func (svc *Service) Remove(p state.Peer, also []string, lost, dry bool) (Removal
 	if dry {
 		return svc.withEffects(removal, gone)
 	}
+	reasons := map[certs.ID]certs.Reason{}
+	for _, id := range gone {
+		reasons[id] = svc.reasonToRemove(ctx, id, lost)
+	}
+	if err := context.Cause(ctx); err != nil { // a question that was cut short proves nothing
+		return Removal{}, err
+	}
 	removal.StoppedRuns = len(seq.Filter(svc.Runs.All(), func(r *runs.Run) bool { return slices.Contains(gone, r.Record().Peer) }))
 	event.ApplianceRemoved(p.Name, p.ID.Short(), lost, NamesOf(removal.Also)).Publish(svc.Log)
-	if err := svc.Members.Remove(lost, gone...); err != nil {
+	if err := svc.Members.Remove(reasons); err != nil {
 		return Removal{}, err
 	}
 	return removal, nil
+}
+
+// reasonToRemove returns the reason that tells all members whether the shares of an appliance need a recovery.
+func (svc *Service) reasonToRemove(ctx context.Context, id certs.ID, lost bool) certs.Reason {
+	switch {
+	case lost && id != svc.Me:
+		return certs.Lost
+	case !svc.hasItsShares(ctx, id):
+		return certs.Removed
+	case id == svc.Me:
+		return certs.Left
+	}
+	return certs.Retired
+}
+
+// hasItsShares reports whether an appliance confirms now that none of its shares exists only as a copy.
+func (svc *Service) hasItsShares(ctx context.Context, id certs.ID) bool {
+	if id != svc.Me && svc.Peers.Get(id).IsKnownOffline() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, lastReportTimeout)
+	defer cancel()
+	report, err := svc.Inventory.Ask(ctx, id)
+	if err != nil {
+		svc.Log.Info("no last report of the removed appliance", "peer", id.Short(), "err", err)
+		return false
+	}
+	lacksShare := func(t inventory.Task) bool {
+		return t.Kind == lifecycle.Replicate && t.Phase != task.Archived && (t.IsGone() || t.Drift == inventory.Unreadable)
+	}
+	awaitsRecovery := func(c inventory.Copy) bool { return c.ID.Source == id && c.AwaitsRecovery() }
+	return !slices.ContainsFunc(report.Tasks, lacksShare) && !slices.ContainsFunc(svc.Inventory.Current().Copies(), awaitsRecovery)
 }
 
 // withEffects adds what the removal of some appliances affects.

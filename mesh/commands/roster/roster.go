@@ -10,6 +10,7 @@ import (
 	membership "btrmesh/mesh/cluster/member"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/runs"
+	"btrmesh/mesh/facts/inventory"
 	"btrmesh/state"
 	"btrmesh/stream"
 )
@@ -27,6 +28,8 @@ type Deps struct {
 	Net     *stream.Endpoint
 	Log     *slog.Logger
 	Now     func() time.Time // the wall clock
+
+	Inventory *inventory.Service
 }
 
 // Service changes the membership of the mesh and the settings of its members.

@@ -56,6 +56,8 @@ const (
 	ReasonArchived Reason = "archived"
 	ReasonMoved    Reason = "moved" // its share was handed over
 
+	ReasonSourceLeft Reason = "source_left" // together with its share
+
 	ReasonMissingParts Reason = "missing_parts"
 	ReasonAllIgnored   Reason = "all_ignored"
 

@@ -22,6 +22,8 @@ func judgeCopy(inv *inventory.Inventory, p Protection, c Copy) Standing {
 	hasWriter := c.Writer.Phase != ""
 	_, hasSource := inv.Member(p.Share.Appliance)
 	switch {
+	case inv.LeftWithShare(p.Share.Appliance, c.Copy):
+		return Standing{copystate.Paused, copystate.ReasonSourceLeft}
 	case !hasSource:
 		return Standing{copystate.Orphaned, copystate.ReasonSourceRemoved}
 	case c.Inherited && !c.Archived && !hasWriter:

@@ -73,6 +73,7 @@ func subjects(tree *sharetree.Tree) []Protection {
 				p.PromotedFrom, p.Rivals = &c, promotions
 			}
 		case c.Archived: // it was not assessed before its source was replaced either
+		case inv.LeftWithShare(c.ID.Source, c):
 		case !hasTask[c.Share] && len(promotions) == 0 && !c.ID.Source.IsZero():
 			set.add(tree.SourceOf(c))
 		}

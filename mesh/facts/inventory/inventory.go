@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
+	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/state/task"
 )
 
@@ -26,6 +27,7 @@ type Inventory struct {
 	tasks   []Task
 	copies  []Copy
 	goals   []Goal
+	retired map[certs.ID][]Task // the last tasks of the members that left with their shares
 
 	// These point into tasks and copies.
 	writers map[Route]*Task
@@ -49,8 +51,8 @@ func Of(members ...Member) *Inventory {
 		goals += len(m.Goals)
 	}
 	inv := &Inventory{
-		members: make(map[certs.ID]Member, len(members)),
-		tasks:   make([]Task, 0, tasks), copies: make([]Copy, 0, copies), goals: make([]Goal, 0, goals),
+		members: make(map[certs.ID]Member, len(members)), retired: map[certs.ID][]Task{},
+		tasks: make([]Task, 0, tasks), copies: make([]Copy, 0, copies), goals: make([]Goal, 0, goals),
 		writers: make(map[Route]*Task, tasks), routed: make(map[Route]*Copy, copies),
 		byShare: make(map[btrfs.UUID][]*Copy, copies), intact: make(map[placedShare]*Copy, copies),
 	}
@@ -95,6 +97,13 @@ func valueOf[T any](entry *T) (value T) {
 func (inv *Inventory) Member(id certs.ID) (Member, bool) {
 	m, ok := inv.members[id]
 	return m, ok
+}
+
+// LeftWithShare reports whether an appliance has left the mesh together with the share of c, which is therefore not lost.
+// That says nothing about a share that it only relayed.
+func (inv *Inventory) LeftWithShare(id certs.ID, c Copy) bool {
+	tasks, isRetired := inv.retired[id]
+	return isRetired && !slices.ContainsFunc(tasks, func(t Task) bool { return t.Kind == lifecycle.Relay && t.Route() == c.Route() })
 }
 
 // MemberIDs returns the members in no particular order.

@@ -136,7 +136,11 @@ func (svc *Service) Among(selects func(certs.ID) bool) *Inventory {
 			members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: report})
 		}
 	}
-	return Of(members...)
+	inv := Of(members...)
+	for _, id := range svc.Members.Snapshot().Retired() {
+		inv.retired[id] = svc.ReportOf(id).Tasks
+	}
+	return inv
 }
 
 // WithHolders is like Among for the members that have a copy from this appliance, or a copy of one of the subvolumes.

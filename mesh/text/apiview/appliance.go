@@ -106,7 +106,7 @@ func (svc *Service) Removal(id certs.ID) *control.Removal {
 		return nil
 	}
 	shown := &control.Removal{At: r.At, Reason: control.Reason(r.Reason.String()), Kept: r.Kept}
-	if r.Reason == 0 {
+	if r.Reason == 0 || r.Reason == certs.Retired {
 		shown.Reason = control.ReasonRemoved
 	}
 	if len(r.By) > 0 {

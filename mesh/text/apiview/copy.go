@@ -63,6 +63,7 @@ func (svc *Service) copyText(c health.Copy) phrase.Text {
 		copystate.ReasonArchived:      "its task is archived on " + source,
 		copystate.ReasonHolderOffline: holder + " is offline",
 		copystate.ReasonNoReport:      holder + " has not reported lately",
+		copystate.ReasonSourceLeft:    origin + " has left the mesh with its share",
 		copystate.ReasonSourceRemoved: origin + " is not in the mesh",
 		copystate.ReasonSourceOffline: origin + " is offline",
 		copystate.ReasonSourceOff:     "the replication service is off on " + origin,

@@ -132,7 +132,7 @@ func (m *Member) Remove(other *Member) {
 // RemoveFromMesh ends only the membership of other, as an interrupted removal or that by a third member does.
 func (m *Member) RemoveFromMesh(other *Member) {
 	m.T.Helper()
-	_, err := m.Daemon.Services.Roster.Remove(state.Peer{ID: other.Identity.ID(), Name: other.Name}, nil, false, false)
+	_, err := m.Daemon.Services.Roster.Remove(m.Ctx(), state.Peer{ID: other.Identity.ID(), Name: other.Name}, nil, false, false)
 	m.Check(err)
 }
 
