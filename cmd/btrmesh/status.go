@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
@@ -27,7 +28,7 @@ func statusCommand() leaf {
 			flagVerbose.define("print the tables of all shares, tasks, replicas and pools", "v"),
 			flagCheck.define("print warnings only; exit 10 when degraded, 11 when critical"),
 		},
-		run: runStatus,
+		run: func(s *session) error { return s.watchStatus(s.sharesOfNamedAppliance) },
 		help: commandDoc{
 			summary: "Show whether your shares are safe, or the copies of one share",
 			details: "It prints the verdict, one line per place and one entry per problem. With --verbose, " +
@@ -39,13 +40,42 @@ func statusCommand() leaf {
 
 func clusterCommand() command {
 	status := statusCommand()
-	status.help = commandDoc{summary: "Show the status of the mesh", examples: []string{"btrmesh cluster status"}}
+	status.run = func(s *session) error { return s.watchStatus(s.sharesOfMesh) }
+	status.help = commandDoc{
+		summary:  "Show every share of every member, with its copies",
+		details:  "It prints what status prints, and a table of all shares, including those that are not protected.",
+		examples: []string{"btrmesh cluster status"},
+	}
 	return group("cluster", commandDoc{summary: "Inspect the whole mesh"}, status)
 }
 
-// runStatus prints the status. With --watch it repeats until Ctrl-C, redrawing a terminal and otherwise
+// shareSelector returns the shares for which the short status has a table.
+type shareSelector func(control.Status) []control.Protection
+
+// sharesOfNamedAppliance selects no shares, unless the command names an appliance.
+func (s *session) sharesOfNamedAppliance(st control.Status) []control.Protection {
+	if s.arg(0) == "" {
+		return nil
+	}
+	return s.sharesOfMesh(st)
+}
+
+// sharesOfMesh selects all shares, or those of the named appliance, sorted by their sources. This appliance comes first.
+func (s *session) sharesOfMesh(st control.Status) []control.Protection {
+	shares := st.AllShares()
+	if st.OmittedAppliances > 0 {
+		shares = seq.Filter(shares, func(p control.Protection) bool { return p.Appliance == st.Appliances[0].Name })
+	}
+	slices.SortStableFunc(shares, func(a, b control.Protection) int {
+		return cmp.Or(seq.TrueFirst(a.Appliance == st.Node.Appliance, b.Appliance == st.Node.Appliance),
+			cmp.Compare(a.Appliance, b.Appliance), cmp.Compare(a.Pool, b.Pool), cmp.Compare(a.Share, b.Share))
+	})
+	return shares
+}
+
+// watchStatus prints the status. With --watch it repeats until Ctrl-C, redrawing a terminal and otherwise
 // printing timestamped blocks.
-func runStatus(s *session) error {
+func (s *session) watchStatus(listed shareSelector) error {
 	for s.has(flagWatch) {
 		var err error
 		switch {
@@ -56,7 +86,7 @@ func runStatus(s *session) error {
 			err = s.say("== %s", s.Moment(time.Now()))
 		}
 		if err == nil {
-			err = s.status()
+			err = s.status(listed)
 		}
 		if err != nil {
 			return err
@@ -65,11 +95,11 @@ func runStatus(s *session) error {
 			return exitError(problem.ExitInterrupted)
 		}
 	}
-	return s.status()
+	return s.status(listed)
 }
 
 // status prints the overview once. With --check it prints only warnings, and the worst one sets the exit code.
-func (s *session) status() error {
+func (s *session) status(listed shareSelector) error {
 	a, err := call(s, control.RouteStatus, control.StatusRequest{Appliance: s.arg(0)})
 	switch {
 	case err != nil:
@@ -82,7 +112,7 @@ func (s *session) status() error {
 		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time).String() })
 		err = cmp.Or(s.print(s.shareSummary(a.Value)), s.note(gaps...))
 	case !s.has(flagVerbose):
-		err = s.print(s.summary(a.Value))
+		err = s.printSummary(a.Value, listed(a.Value), a.Silent)
 	default:
 		err = s.print(s.overview(a.Value, a.Silent))
 	}
@@ -92,6 +122,14 @@ func (s *session) status() error {
 	return err
 }
 
+// printSummary prints the short status. A table of shares may lack those of a silent member, so it comes with the gaps.
+func (s *session) printSummary(st control.Status, shares []control.Protection, silent []problem.Silence) error {
+	if err := s.print(s.summary(st, shares)); err != nil || len(shares) == 0 {
+		return err
+	}
+	return s.note(each(silent, func(one problem.Silence) string { return say.Silence(one, s.now).String() })...)
+}
+
 func (s *session) overview(st control.Status, silent []problem.Silence) string {
 	warnings := "no warnings"
 	if n := len(st.Warnings); n > 0 {
@@ -99,7 +137,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 	}
 	text := plain(fmt.Sprintf("%s   btrmesh %s   up %s   udp %d   %s   %s", st.Node.Appliance, st.Node.Version,
 		say.Lasting(&st.Node.UptimeSeconds), st.Node.Port, serviceWord(st.Node.ServiceOn), warnings)) +
-		plain(s.Verdict(st.Verdict, s.now)...) + plain(s.progressLines(st)...) +
+		plain(s.Verdict(st.Verdict, s.now)...) + plain(say.UnprotectedElsewhere(st)...) + plain(s.progressLines(st)...) +
 		plain(s.diskLines(st)...) + plain(s.vaultLines(st)...) + plain(s.omissionLines(st)...) + plain(s.lastTestLines(st)...)
 	section := func(title string, t *table, empty string) { // empty is the hint for a table without rows
 		text += plain("", title)
@@ -113,10 +151,14 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 	online = slices.DeleteFunc(online, func(state string) bool { return state != control.Online })
 	sent := each(st.Send, func(t control.Task) string { return string(t.State) })
 	elsewhere := each(st.MeshTasks, func(t control.MeshTask) string { return string(t.State) })
-	if shares := st.Shown(); len(shares) > 0 {
-		section("SHARES  "+quantity.Count(int64(len(sharecount.Assessed(shares))), "share"), s.protectionTable(st), "")
+	if shares := st.AllShares(); len(shares) > 0 {
+		section("SHARES  "+quantity.Count(int64(len(sharecount.Assessed(shares))), "share"), s.protectionTable(shares), "")
 	}
-	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
+	known := fmt.Sprint(st.MeshSize(), " known")
+	if st.OmittedAppliances > 0 {
+		known = fmt.Sprint(len(st.Appliances), " of ", known)
+	}
+	section("APPLIANCES  "+known+say.Prefixed(", ", say.Counts(online)),
 		newTable([]string{"NAME", "STATE", "ADDRESS", "RTT", "VERSION", "LAST SEEN", "PATH"}, st.Appliances,
 			func(a control.Appliance) row {
 				return row{a.Self, []cell{
@@ -125,7 +167,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 				}}
 			}), "")
 	first := hint.Protect.Intro("to protect your shares").String()
-	if len(st.Appliances) == 1 {
+	if st.MeshSize() == 1 {
 		first = strings.Join(stepsOfLoneAppliance(st), "\n    ")
 	}
 	section("SEND  "+say.Tally(len(st.Send), "task", sent),
@@ -143,7 +185,7 @@ func (s *session) overview(st control.Status, silent []problem.Silence) string {
 				durationCell(r.LagSeconds), coloured(say.Replica(r), r.State),
 			}}
 		}), hint.PoolAllow.ForBlank("POOL").ForBlank("APPLIANCE").Intro("to accept replicas").String())
-	if len(st.Pools) > 0 && len(st.Appliances) > 1 {
+	if len(st.Pools) > 0 && st.MeshSize() > 1 {
 		section("POOLS  "+say.Tally(len(st.Pools), "pool", nil),
 			newTable([]string{"APPLIANCE", "POOL", ">FREE", ">SIZE", "PROFILE", ">REPLICAS", "AS OF"}, st.Pools,
 				func(p control.Pool) row {
@@ -213,14 +255,17 @@ func warningLines(list []control.Condition, prefix string) []string {
 	return lines
 }
 
-func (s *session) protectionTable(st control.Status) *table {
+func (s *session) protectionTable(shares []control.Protection) *table {
 	colours := map[string]control.State{
 		"": control.StateOK, control.Degraded: control.StateLate,
 		control.Critical: control.StateFailed,
 	}
-	return newTable([]string{"SHARE", "SOURCE", "STATE", ">INTACT", "COPIES (AGE)"}, st.Shown(),
+	return newTable([]string{"SHARE", "SOURCE", "STATE", ">INTACT", "COPIES (AGE)"}, shares,
 		func(p control.Protection) row {
 			state := coloured(strings.ReplaceAll(p.State, "_", " "), colours[p.Level])
+			if p.IsUnprotected() {
+				state = textCell(strings.ReplaceAll(p.State, "_", " "))
+			}
 			return row{false, []cell{
 				textCell(p.Share), textCell(p.Appliance), state, intCell(p.IntactCopies),
 				textCell(say.Copies(p, s.now)),

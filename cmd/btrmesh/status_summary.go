@@ -24,25 +24,30 @@ const (
 
 var levelStates = map[string]control.State{"": control.StateOK, control.Degraded: control.StateLate, control.Critical: control.StateFailed}
 
-// summary returns the short status: the verdict, one line per place and one entry per cause.
-func (s *session) summary(st control.Status) string {
-	head := s.verdictLines(st)
-	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
+// summary returns the short status: the verdict, one line per place and one entry per cause. With shares, it has their table too,
+// and then need not fit a screen.
+func (s *session) summary(st control.Status, shares []control.Protection) string {
+	head := append(s.verdictLines(st), say.UnprotectedElsewhere(st)...)
+	text := s.headline(st, head)
+	if len(shares) > 0 {
+		text += "\n" + s.protectionTable(shares).text(s.out, true)
+	}
+	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st))
 	tail := slices.Concat(s.progressLines(st), s.diskLines(st), s.vaultLines(st), s.reachLines(st), s.omissionLines(st),
 		causeLines(st), []string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
-		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
+		return text + plain(firstStep(st)...) + plain(tail...)
 	}
 	const framing = 2 // an empty line and the table's header
 	shown := places
-	if room := max(minPlaces, summaryLines-len(head)-len(tail)-framing); len(places) > room {
+	if room := max(minPlaces, summaryLines-len(head)-len(tail)-framing); len(places) > room && len(shares) == 0 {
 		shown = places[:room-1] // the last line counts the others
 	}
 	table := newTable([]string{"PLACE", ">SHARES", ">LAG", ">FREE", "~STATE"}, shown, func(p say.Place) row {
 		return row{false, []cell{s.placeCell(p.Name), intCell(p.Shares), durationCell(p.LagSeconds), s.bytes(p.FreeBytes), coloured(p.Text, p.State)}}
 	})
-	text := s.headline(st, head) + "\n" + table.text(s.out, true)
+	text += "\n" + table.text(s.out, true)
 	if rest := places[len(shown):]; len(rest) > 0 {
 		states := each(rest, func(p say.Place) string { return say.CopyWord(p.State) })
 		text += plain(fmt.Sprintf("    and %d more: %s", len(rest), say.Counts(states)))
@@ -143,7 +148,7 @@ func firstStep(st control.Status) []string {
 	switch {
 	case len(st.Send) > 0 || len(st.Receive) > 0:
 		return nil
-	case len(st.Appliances) > 1:
+	case st.MeshSize() > 1:
 		return []string{"  " + hint.Protect.Intro("protect all shares").String()}
 	case len(st.Protection) > 0: // a disk has the shares of a lost appliance, and their warning leads to the recovery
 		return nil
@@ -221,7 +226,11 @@ func (s *session) shareSection(share control.ShareStatus, st control.Status) str
 		return t.Pool == share.Pool && t.Share == share.Share && t.ShareLeft
 	})
 	if own.State == "" && !hasMoved {
-		text += plain("  " + hint.Protect.For(share.Pool+":"+share.Share).Intro("protect it").String())
+		protect := hint.Protect.For(share.Pool + ":" + share.Share)
+		if share.Appliance != st.Node.Appliance {
+			protect = protect.On(share.Appliance)
+		}
+		text += plain("  " + protect.Intro("protect it").String())
 	}
 	return text
 }

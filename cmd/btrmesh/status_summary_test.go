@@ -46,7 +46,7 @@ func TestSummary_FitsFortyLines(t *testing.T) {
 		if c.pools > 1 {
 			st.Protection[199].Copies[0].Health.State = copystate.Unknown
 		}
-		text := s.summary(st)
+		text := s.summary(st, nil)
 		if strings.Count(text, "\n") >= 40 || !strings.HasPrefix(text, "all 200") || !strings.Contains(text, c.want) {
 			t.Errorf("%d members with %d pools:\n%s", c.members, c.pools, text)
 		}
@@ -81,12 +81,12 @@ func TestSummary_HasTheSameWordsInAPipe(t *testing.T) {
 	st.Protection[1].PartOf = "photos"
 	terminal := &session{out: screen{terminal: true, width: 80}}
 	terminal.answeredBy(control.Head{Appliance: "nas-a"})
-	if text := terminal.summary(st); !strings.HasPrefix(text, st.Verdict.Headline) || !strings.Contains(text, "\n    cloud       1 ") {
+	if text := terminal.summary(st, nil); !strings.HasPrefix(text, st.Verdict.Headline) || !strings.Contains(text, "\n    cloud       1 ") {
 		t.Errorf("on a terminal:\n%s", text)
 	}
 	piped := new(session)
 	piped.answeredBy(control.Head{Appliance: "nas-a"})
-	if got, want := piped.summary(st), terminal.summary(st); got != want {
+	if got, want := piped.summary(st, nil), terminal.summary(st, nil); got != want {
 		t.Errorf("a pipe gets:\n%s\nwant:\n%s", got, want)
 	}
 }
@@ -95,7 +95,7 @@ func TestSummary_LeavesPassedRecoveryTestsToTheTables(t *testing.T) {
 	st := healthyMesh(2, 1, 3)
 	st.RecoveryTests = []control.LastRecoveryTest{{Appliance: "nas-1", Pool: "pool0"}}
 	s := new(session)
-	if text := s.summary(st); strings.Contains(text, "Recovery test") || !strings.Contains(s.overview(st, nil), "Recovery test") {
+	if text := s.summary(st, nil); strings.Contains(text, "Recovery test") || !strings.Contains(s.overview(st, nil), "Recovery test") {
 		t.Errorf("the summary is:\n%s", text)
 	}
 }
@@ -131,7 +131,7 @@ func TestSummary_QualifiesSafeWhileThereAreProblems(t *testing.T) {
 		st := healthyMesh(2, 1, 3)
 		st.Causes = append(st.Causes, c.causes...)
 		s := &session{out: screen{terminal: true, width: 80}}
-		if got, _, _ := strings.Cut(s.summary(st), "\n"); got != c.want {
+		if got, _, _ := strings.Cut(s.summary(st, nil), "\n"); got != c.want {
 			t.Errorf("the headline is %q, want %q", got, c.want)
 		}
 	}
@@ -141,7 +141,7 @@ func TestSummary_CallsARunningFirstCopyPending(t *testing.T) {
 	st := healthyMesh(2, 1, 3)
 	st.Causes = []control.Cause{{Level: control.Critical, Text: "a first copy is running.", Expected: true}}
 	s := &session{out: screen{terminal: true, width: 80}}
-	if text := s.summary(st); !strings.Contains(text, "\npending: a first copy is running.") {
+	if text := s.summary(st, nil); !strings.Contains(text, "\npending: a first copy is running.") {
 		t.Errorf("the summary is:\n%s", text)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // Notices lists the current notices, including dismissed ones.
 func (a *API) Notices(ctx context.Context, _ control.None) ([]control.Notice, error) {
-	st, err := a.unfilteredStatus(ctx)
+	st, err := a.unfilteredStatus(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -85,9 +85,11 @@ func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
 
 // Shares lists the shares of this appliance, of another, or of all.
 func (a *API) Shares(ctx context.Context, req control.Where) ([]control.Share, error) {
-	return overMesh(ctx, a, req, places.Shares, a.localShares, func(s *control.Share, of string, at time.Time) {
-		s.Appliance, s.Self, s.AsOf = of, false, at
-	})
+	return overMesh(ctx, a, req, places.Shares, a.localShares, markShare)
+}
+
+func markShare(s *control.Share, of string, at time.Time) {
+	s.Appliance, s.Self, s.AsOf = of, false, at
 }
 
 func (a *API) localShares(ctx context.Context) ([]control.Share, error) {

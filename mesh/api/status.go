@@ -34,7 +34,9 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 		return st, err
 	}
 	name := about.Name
+	all := len(st.Appliances)
 	st.Appliances = seq.Filter(st.Appliances, func(p control.Appliance) bool { return p.Name == name })
+	st.OmittedAppliances = int64(all - len(st.Appliances))
 	st.Send = seq.Filter(st.Send, func(t control.Task) bool { return t.Target == name })
 	st.Receive = seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == name })
 	st.Pools = seq.Filter(st.Pools, func(p control.Pool) bool { return p.Appliance == name })
@@ -58,7 +60,7 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 // Status returns an overview of this appliance and its mesh.
 func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.Status, error) {
 	a.svc.VaultJobs.Refresh(ctx)
-	st, err := a.PassiveStatus(ctx, req)
+	st, err := a.status(ctx, req, a.Peers.Others())
 	if err != nil {
 		return st, err
 	}
@@ -80,10 +82,16 @@ func (a *API) askForGrants(ctx context.Context, tasks []control.Task) {
 	a.Peers.AskMembers(ctx, seq.Filter(a.Peers.Others(), hasRefused))
 }
 
-// PassiveStatus is like Status, but sends no request to a vault, which may be billed.
+// PassiveStatus is like Status, but sends no request to a vault, which may be billed. Nor does it ask other members for their
+// unprotected shares.
 func (a *API) PassiveStatus(ctx context.Context, req control.StatusRequest) (control.Status, error) {
+	return a.status(ctx, req, nil)
+}
+
+// status returns the overview, with the unprotected shares of this appliance and of the members in listed.
+func (a *API) status(ctx context.Context, req control.StatusRequest, listed []certs.Member) (control.Status, error) {
 	ctx = stall.Hurry(ctx)
-	st, err := a.unfilteredStatus(ctx)
+	st, err := a.unfilteredStatus(ctx, listed)
 	if err != nil {
 		return st, err
 	}
@@ -107,10 +115,12 @@ func (a *API) PassiveStatus(ctx context.Context, req control.StatusRequest) (con
 	return a.statusOfShares(ctx, st, shares)
 }
 
-func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
+func (a *API) unfilteredStatus(ctx context.Context, listed []certs.Member) (control.Status, error) {
 	var st control.Status
 	var there []control.Pool
+	var sharesThere []control.Share
 	var g sync.WaitGroup
+	g.Go(func() { sharesThere = survey(ctx, a, listed, places.Request{Section: places.Shares}, markShare) })
 	g.Go(func() { there = survey(ctx, a, a.Peers.Others(), places.Request{Section: places.Pools}, markPool) })
 	g.Go(func() {
 		st.MeshTasks = survey(ctx, a, a.Peers.Others(), places.Request{Section: places.Tasks},
@@ -165,6 +175,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		return st, err
 	}
 	st.Verdict = a.verdict(checked, st, shares)
+	st.Unprotected = append(unprotectedShares(st, st.Node.Appliance, shares), unprotectedElsewhere(st, sharesThere)...)
 	tested, err := a.LastRestoreTest()
 	if err != nil {
 		return st, err

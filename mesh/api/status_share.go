@@ -65,7 +65,7 @@ func (a *API) findAnyShare(ctx context.Context, st control.Status, given string)
 		return []control.ShareStatus{{Appliance: a.Name(), Pool: pool.Name, Share: share.Name}}, nil
 	}
 	var found []control.ShareStatus
-	for _, p := range st.Shown() {
+	for _, p := range st.AllShares() {
 		names := []string{p.Share, p.Pool + ":" + p.Share, p.Share + "@" + p.Appliance}
 		for _, c := range p.Copies {
 			names = append(names, c.Replica)
@@ -88,6 +88,7 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	named := sharetree.Arrange(shares, func(s control.ShareStatus) (string, string) { return s.Appliance + ":" + s.Pool, s.Share })
 	has := func(appliance, pool, share string) bool { return named.At(appliance+":"+pool, share).IsCovered() }
 	st.Protection = seq.Filter(st.Protection, func(p control.Protection) bool { return has(p.Appliance, p.Pool, p.Share) })
+	st.Unprotected = seq.Filter(st.Unprotected, func(p control.Protection) bool { return has(p.Appliance, p.Pool, p.Share) })
 	st.Send = seq.Filter(st.Send, func(t control.Task) bool { return has(a.Name(), t.Pool, t.Share) })
 	st.MeshTasks = seq.Filter(st.MeshTasks, func(t control.MeshTask) bool { return has(t.Appliance, t.Pool, t.Share) })
 	subjects := subjectsOf(st)

@@ -22,6 +22,8 @@ const (
 	minReachPercent = 2
 )
 
+var unprotectedWords = map[string]string{control.ShareUnprotected: "Not protected", control.ShareLeftOut: "Left out"}
+
 // shareTable is the table of shares by place.
 type shareTable struct {
 	Columns []placeColumn // empty if they would not fit
@@ -40,8 +42,8 @@ type overviewRow struct {
 	Source     string // empty for a local share
 	Problem    string // empty if it is safe
 	Tone       tone
-	ProtectURL string // only if it is not protected
-	IsLeftOut  bool
+	NoCopies   string // why it has none; empty unless it is unprotected
+	ProtectURL string // only for a local share that is unprotected
 	Cells      []copyCell
 	Oldest     time.Time // zero if not known
 	ReachFrom  int       // where Oldest lies in the last year, in percent
@@ -71,11 +73,10 @@ type shareGroup struct {
 	Tone      tone
 }
 
-// overviewShare is a share with its tasks. Its State is empty if it is not protected.
+// overviewShare is a share with its tasks.
 type overviewShare struct {
 	control.Protection
-	tasks     []control.Task
-	isLeftOut bool
+	tasks []control.Task
 }
 
 func (s overviewShare) describe() sharecount.Subvolume { return sharecount.OfProtection(s.Protection) }
@@ -115,23 +116,6 @@ func (l locale) shareTableOf(st control.Status) (table shareTable) {
 	return table
 }
 
-// unprotectedShares lists the local shares that are meant to have no copy.
-func unprotectedShares(st control.Status) (list []control.Protection) {
-	isListed := map[string]bool{}
-	for _, p := range st.Shown() {
-		isListed[p.Pool+":"+p.Share] = isListed[p.Pool+":"+p.Share] || p.Appliance == st.Node.Appliance
-	}
-	for _, t := range st.Send { // a cause describes a share that has moved
-		isListed[t.Pool+":"+t.Share] = isListed[t.Pool+":"+t.Share] || t.ShareLeft
-	}
-	for _, address := range st.Verdict.WithoutTask {
-		if pool, name, _ := strings.Cut(address, ":"); !isListed[address] {
-			list = append(list, control.Protection{Appliance: st.Node.Appliance, Pool: pool, Share: name, PartOf: st.Verdict.PartOf[address]})
-		}
-	}
-	return list
-}
-
 // overviewShares lists the local shares and then those of other appliances, each before its nested subvolumes.
 func overviewShares(st control.Status) (list []overviewShare) {
 	type shareID struct{ appliance, pool, name string }
@@ -145,12 +129,11 @@ func overviewShares(st control.Status) (list []overviewShare) {
 			tasks[id] = append(tasks[id], t.Task)
 		}
 	}
-	for _, p := range slices.Concat(st.Shown(), unprotectedShares(st)) {
+	for _, p := range st.AllShares() {
 		if p.Appliance == st.Node.Appliance { // the share around it may have no task
 			p.PartOf = cmp.Or(p.PartOf, st.Verdict.PartOf[p.Pool+":"+p.Share])
 		}
-		isLeftOut := p.Appliance == st.Node.Appliance && slices.Contains(st.Verdict.LeftOut, p.Pool+":"+p.Share)
-		list = append(list, overviewShare{p, tasks[shareID{p.Appliance, p.Pool, p.Share}], isLeftOut})
+		list = append(list, overviewShare{p, tasks[shareID{p.Appliance, p.Pool, p.Share}]})
 	}
 	order := func(s overviewShare) string {
 		source := s.Appliance
@@ -196,13 +179,13 @@ func groupShares(shares [][]overviewShare, self string) []shareGroup {
 		s := parts[0]
 		g := shareGroup{Name: "Without a policy", URL: "/shares", Tone: good}
 		switch {
+		case s.IsUnprotected() && s.Appliance != self:
+			g.Name = unprotectedWords[s.State] + " on " + s.Appliance
+			g.Tone = idle
 		case s.Appliance != self:
 			g.Name = "From " + s.Appliance
-		case s.State == "" && s.isLeftOut:
-			g.Name = "Left out"
-			g.Tone = idle
-		case s.State == "":
-			g.Name = "Not protected"
+		case s.IsUnprotected():
+			g.Name = unprotectedWords[s.State]
 			g.Tone = idle
 		case s.State == control.SharePaused:
 			g.Name = "Paused"
@@ -241,9 +224,9 @@ func (l locale) overviewRowOf(s overviewShare, self string) overviewRow {
 	} else {
 		row.Source = s.Appliance
 	}
-	if s.State == "" {
+	row.NoCopies = unprotectedWords[s.State]
+	if s.IsUnprotected() && s.Appliance == self {
 		row.ProtectURL = link("/", "do", "protect", "share", s.Pool+":"+s.Share)
-		row.IsLeftOut = s.isLeftOut
 	}
 	if s.Level != "" {
 		row.Problem, row.Tone = problemOf(s.Protection)

@@ -131,11 +131,11 @@ type Share struct {
 	Snapshots       int64         `json:"snapshots"` // snapshots that btrmesh keeps for sending
 	ReplicatesTo    []ShareTarget `json:"replicates_to,omitempty"`
 	WorstLagSeconds *float64      `json:"worst_lag_seconds,omitempty"`
-	Nested          []string      `json:"-"`              // subvolumes inside, relative to Name
-	System          bool          `json:"-"`              // it belongs to the operating system
-	LeftOut         bool          `json:"-"`              // the policies omit it on purpose
-	Self            bool          `json:"self,omitempty"` // it is on this appliance
-	AsOf            time.Time     `json:"as_of,omitzero"` // time of cached data; zero if current
+	Nested          []string      `json:"-"`                  // subvolumes inside, relative to Name
+	System          bool          `json:"system,omitempty"`   // it belongs to the operating system
+	LeftOut         bool          `json:"left_out,omitempty"` // the policies omit it on purpose
+	Self            bool          `json:"self,omitempty"`     // it is on this appliance
+	AsOf            time.Time     `json:"as_of,omitzero"`     // time of cached data; zero if current
 }
 
 // ShareTarget is one place a share is replicated to.

@@ -72,5 +72,16 @@ const (
 	SharePaused = "paused" // only in Verdict.Paused
 )
 
+// The states of the shares in Status.Unprotected.
+const (
+	ShareUnprotected = "unprotected"
+	ShareLeftOut     = "left_out" // policies or tasks omit it on purpose
+)
+
+// IsUnprotected reports whether no task is meant to copy the share.
+func (p Protection) IsUnprotected() bool {
+	return p.State == ShareUnprotected || p.State == ShareLeftOut
+}
+
 // CopyIntact is the state of a Copy that protects its share.
 const CopyIntact = "intact"

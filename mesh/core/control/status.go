@@ -21,6 +21,11 @@ type Status struct {
 	Warnings   []Condition  `json:"warnings"`             // about this appliance, the worst first
 	Causes     []Cause      `json:"causes,omitempty"`     // Warnings grouped by cause, the worst first
 
+	// Unprotected lists the other shares of all members, local ones first. Those of a silent member are from its last answer, if any.
+	Unprotected []Protection `json:"unprotected,omitempty"`
+	// OmittedAppliances counts the members that Appliances lacks, because the request named one.
+	OmittedAppliances int64 `json:"omitted_appliances,omitempty"`
+
 	Pools      []Pool        `json:"pools,omitempty"`      // of the whole mesh, local ones first
 	MeshTasks  []MeshTask    `json:"mesh_tasks,omitempty"` // of other appliances
 	Held       []HeldRemoval `json:"held,omitempty"`
@@ -61,6 +66,12 @@ type StatusRequest struct {
 
 // Shown returns the assessed shares, and then the paused ones.
 func (s Status) Shown() []Protection { return slices.Concat(s.Protection, s.Verdict.Paused) }
+
+// AllShares returns Shown, and then the unprotected shares.
+func (s Status) AllShares() []Protection { return slices.Concat(s.Shown(), s.Unprotected) }
+
+// MeshSize counts the members, including those that the request has left out.
+func (s Status) MeshSize() int64 { return int64(len(s.Appliances)) + s.OmittedAppliances }
 
 // Exit returns the exit code of `status --check`: that of the worst warning.
 func (s Status) Exit() int {

@@ -106,8 +106,9 @@ func (s Style) Span(span control.Span) string {
 	return quantity.Count(span.Snapshots, "snapshot") + ", back to " + s.Moment(span.OldestAt)
 }
 
-// Members counts the appliances by state, and names those that are not online.
-func Members(all []control.Appliance) string {
+// Members counts the appliances by state, and names those that are not online. If st is about one appliance, it describes that one.
+func Members(st control.Status) string {
+	all := st.Appliances
 	var states, absent []string
 	for _, a := range all {
 		if a.Away {
@@ -117,6 +118,9 @@ func Members(all []control.Appliance) string {
 		if a.State != control.Online {
 			absent = append(absent, a.Name)
 		}
+	}
+	if st.OmittedAppliances > 0 && len(all) == 1 {
+		return all[0].Name + ", 1 of " + quantity.Count(st.MeshSize(), "appliance") + ", is " + states[0]
 	}
 	text := Tally(len(all), "appliance", states)
 	if len(absent) > 0 {

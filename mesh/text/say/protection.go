@@ -43,12 +43,15 @@ func CopyNote(c control.Copy, now time.Time) string {
 	return strings.Join(notes, ", ")
 }
 
-// Copies lists the copies of a share with their ages.
+// Copies lists the copies of a share with their ages and states.
 func Copies(p control.Protection, now time.Time) phrase.Text {
 	var list []phrase.Text
 	for _, c := range p.AllCopies() {
-		list = append(list, phrase.Sprintf("%s (%s%s)", phrase.Place(c.Appliance, c.Pool), Lasting(c.AgeSeconds),
-			Prefixed(", ", CopyNote(c, now))))
+		note := CopyNote(c, now)
+		if c.Health.State == copystate.Current {
+			note = CopyWord(c.Health.State) + Prefixed(", ", note)
+		}
+		list = append(list, phrase.Sprintf("%s (%s%s)", phrase.Place(c.Appliance, c.Pool), Lasting(c.AgeSeconds), Prefixed(", ", note)))
 	}
 	return phrase.Join(list, ", ")
 }

@@ -173,6 +173,20 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 	return lines
 }
 
+// UnprotectedElsewhere returns a line that names the shares of other members that have no task, unless there are none.
+func UnprotectedElsewhere(st control.Status) []string {
+	var names []string
+	for _, p := range sharecount.Leading(st.Unprotected, sharecount.OfProtection) {
+		if p.Appliance != st.Node.Appliance && p.State == control.ShareUnprotected {
+			names = append(names, p.Share+"@"+p.Appliance)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{"not replicated on other appliances: " + firstNames(names)}
+}
+
 // pausedLines names the paused shares with the ages of their newest copies, and says how to resume the first.
 func pausedLines(paused []control.Protection) []string {
 	var names []string
