@@ -28,6 +28,7 @@ func renumber(f *meshtest.Cluster) map[certs.ID][]string {
 	return announced
 }
 
+//test:race
 func TestNewRouter_MembersFindEachOther(t *testing.T) {
 	meshtest.WithMesh(t, 3, func(f *meshtest.Cluster) {
 		var searches atomic.Int64

@@ -16,6 +16,8 @@ import (
 
 // troubleScripts cause the damage, and then follow the manual.
 var troubleScripts = map[trouble]func(*drill){
+	holderReplaced:    (*drill).replaceFullHolder,
+	holderRetired:     (*drill).retireHolder,
 	filesDeleted:      (*drill).loseFiles,
 	ransomware:        (*drill).sufferRansomware,
 	sourceDiskDead:    (*drill).loseSourceDisk,
