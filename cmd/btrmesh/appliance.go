@@ -74,7 +74,7 @@ func applianceCommand() command {
 			name: "remove", args: one, dry: true, slow: true, run: runApplianceRemove,
 			flags: []cli.Flag{
 				flagLost.define("record that the appliance was lost or stolen"),
-				flagForget.define("also stop reporting its own shares as lost"),
+				flagForget.define("if it is dead, also stop reporting its own shares as lost"),
 				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
 			help: commandDoc{

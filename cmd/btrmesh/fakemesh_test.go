@@ -142,7 +142,18 @@ func (f *fake) status(ctx context.Context, r control.StatusRequest) (control.Sta
 		Text:  "nas-c has been offline for 3h12m; photos-nas-c is late (lag 3h40m, frequency 3600s).",
 		Hints: hint.Texts("btrmesh ping nas-c"),
 	}}
+	unprotected := []control.Protection{
+		{Appliance: "nas-a", Pool: "tank", Share: "tmp", State: control.ShareUnprotected},
+		{Appliance: "nas-b", Pool: "tank", Share: "cache", State: control.ShareLeftOut},
+		{Appliance: "nas-b", Pool: "tank", Share: "scans", State: control.ShareUnprotected},
+	}
 	switch r.Appliance {
+	case "unprotected":
+		st.Unprotected = unprotected
+	case "nas-b":
+		st.Unprotected = unprotected
+		st.Appliances = st.Appliances[1:2]
+		st.OmittedAppliances = 2
 	case "nas-c":
 		st.Warnings[0].Level = control.Critical
 	case "mesh":

@@ -128,7 +128,7 @@ func TestRegistry_RemoveAfterKeep(t *testing.T) {
 	if err := errors.Join(a.Remove(map[certs.ID]certs.Reason{b: certs.Removed}), a.Keep(b)); err != nil || !a.Has(b) {
 		t.Errorf("after Keep: error %v, member %v", err, a.Has(b))
 	}
-	if err := a.Remove(true, b); err != nil || a.Has(b) || !a.Has(c) {
+	if err := a.Remove(map[certs.ID]certs.Reason{b: certs.Lost}); err != nil || a.Has(b) || !a.Has(c) {
 		t.Errorf("after Remove: error %v, members %v", err, a.Snapshot().Members)
 	}
 }
