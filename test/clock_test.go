@@ -56,6 +56,7 @@ var systemClockUsers = map[string][]string{
 	"text/apiview/run.go":               {"Run"},
 	"cluster/member/machines.go":        {"Watch", "Duplicates"},
 	"node.go":                           {"newNode"},
+	"cluster/peers/moved.go":            {"FindMoved"},
 	"cluster/peers/nat.go":              {"ReverseNATLinks"},
 	"cluster/peers/pace.go":             {"isTarget"},
 	"cluster/peers/peers.go":            {"Absence", "IsKnownOffline", "markOnline", "HearRejection"},

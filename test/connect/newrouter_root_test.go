@@ -40,12 +40,13 @@ func TestNewRouter_RealNetwork(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(share, "new"), []byte("saved after the change"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	l.WaitFor("nas-a reaches nas-b", func() string {
+	took := l.WaitFor("nas-a reaches nas-b", func() string {
 		if err := a.Pings(b); err != nil {
 			return err.Error()
 		}
 		return ""
 	})
+	t.Logf("nas-a reached nas-b after %s", took)
 	c.Start()
 	a.Must("sync")
 	lab.WantEqual(a, b, task, "photos")
