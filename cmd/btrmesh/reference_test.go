@@ -66,7 +66,7 @@ var settingDocs = map[string]struct{ byDefault, meaning string }{
 	"socket":           {codeSpan(defaultSocket), "Control socket. Give other commands the same path with `--socket`."},
 	"listen":           {"`:7945`", "ADDR:PORT for other appliances, UDP and TCP."},
 	"port":             {"`7945`", "Short for `listen = \":PORT\"`. Set at most one of the two."},
-	"discover":         {"`on`", "Whether to announce this appliance on the local network: `on` or `off`."},
+	"discover":         {"`on`", "Whether to announce this appliance, and to look for silent members, on the local network: `on` or `off`."},
 	"log.level":        {"`info`", "`debug`, `info`, `warn` or `error`."},
 	"log.format":       {"`text`", "`text` or `json`."},
 	"metrics.listen":   {"none", "ADDR:PORT on which to serve Prometheus metrics."},

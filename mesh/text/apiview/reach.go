@@ -42,7 +42,9 @@ func (svc *Service) Unreachable(id certs.ID) control.Condition {
 }
 
 // SilentHints returns the hints for a member that does not answer.
-func SilentHints(name string) hint.List { return hint.List{hint.Ping.For(name), hint.MovedAddress(name)} }
+func SilentHints(name string) hint.List {
+	return hint.List{hint.Ping.For(name), hint.MovedAddress(name)}
+}
 
 // ExplainUnreachable gives the error of a request the cause and the hints of Unreachable, if that applies.
 func (svc *Service) ExplainUnreachable(id certs.ID, err error) error {

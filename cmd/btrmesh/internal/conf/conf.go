@@ -24,7 +24,7 @@ type Config struct {
 	Socket        string            // path of the control socket
 	Listen        string            // ADDR:PORT
 	Port          uint16            // short for Listen ":PORT"; a file sets at most one of the two
-	NoDiscovery   bool              // do not announce the appliance on the local network
+	NoDiscovery   bool              // do not announce the appliance or search the local network
 	Pools         map[string]string // path by pool name
 	Log           Log
 	MetricsListen string // ADDR:PORT; empty disables the endpoint
