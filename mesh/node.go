@@ -82,7 +82,7 @@ func newNode(cfg Config, p platform.Resources) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.Interfaces, Now: n.now,
+		Interfaces: p.Interfaces, Locate: p.Locate, Now: n.now,
 		Came: func() {
 			n.wakeUp()
 			n.services.Owner.Wake()

@@ -125,10 +125,10 @@ func TestRegistry_RemoveAfterKeep(t *testing.T) {
 	a := newAppliance(t)
 	a.invite(t)
 	b, c := a.admit(t, "nas-b"), a.admit(t, "nas-c")
-	if err := errors.Join(a.Remove(false, b), a.Keep(b)); err != nil || !a.Has(b) {
+	if err := errors.Join(a.Remove(map[certs.ID]certs.Reason{b: certs.Removed}), a.Keep(b)); err != nil || !a.Has(b) {
 		t.Errorf("after Keep: error %v, member %v", err, a.Has(b))
 	}
-	if err := a.Remove(true, b); err != nil || a.Has(b) || !a.Has(c) {
+	if err := a.Remove(map[certs.ID]certs.Reason{b: certs.Lost}); err != nil || a.Has(b) || !a.Has(c) {
 		t.Errorf("after Remove: error %v, members %v", err, a.Snapshot().Members)
 	}
 }
