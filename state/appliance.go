@@ -47,6 +47,8 @@ type Appliance struct {
 	FailedHooks []FailedHook `cbor:"77,keyasint,omitzero"` // one for each share
 
 	Owner Owner `cbor:"78,keyasint,omitzero"`
+	// Predecessor is the lost appliance whose place this one was invited to take, by the word of its inviter.
+	Predecessor certs.ID `cbor:"79,keyasint,omitzero"`
 }
 
 // FailedHookVersion is the format of the FailedHook values that this release writes.

@@ -66,7 +66,7 @@ var identifiers = map[string]map[string][]string{
 	"state": {
 		"btrfs": {"UUID", "ParseUUID", "SyncFS"},
 		"certs": {
-			"ID", "ParseID", "ProofKey", "ParseProofKey", "Equal", "ParseRecord", "Ruling", "Approved", "Kept",
+			"ID", "ParseID", "ProofKey", "ParseProofKey", "Equal", "ParseRecord", "Ruling", "Approved", "Kept", "Ownership",
 			"MeshID", "NewRecordSet", "Rulings", "Fold", // a migration lists the members
 		},
 	},

@@ -36,7 +36,7 @@ func alertCommand() command {
 	return group("alert",
 		commandDoc{summary: "Set up, test or snooze alerts"},
 		leaf{
-			name: "add", args: []string{"KIND", "[DESTINATION]"}, dry: true, takesSecret: true, run: runAlertAdd,
+			name: "add", args: []string{"KIND", "[DESTINATION]"}, dry: true, takesSecret: true, run: runAlertAdd, reach: reachAll,
 			flags: []cli.Flag{
 				flagName.define("call the channel `NAME` (default: its kind and a number)"),
 				flagFile.define("read the URL or the mail password from `FILE`"),
@@ -59,14 +59,14 @@ func alertCommand() command {
 			},
 		},
 		leaf{
-			name: "list", run: runAlertList,
+			name: "list", run: runAlertList, reach: reachEach,
 			help: commandDoc{
 				summary:  "List alert channels and snoozes",
 				examples: []string{"btrmesh alert list"},
 			},
 		},
 		leaf{
-			name: "remove", args: []string{"NAME"}, dry: true, run: runAlertRemove,
+			name: "remove", args: []string{"NAME"}, dry: true, run: runAlertRemove, reach: reachAll,
 			help: commandDoc{
 				summary:  "Remove an alert channel",
 				details:  "A channel from the configuration file must be deleted there.",
@@ -74,7 +74,7 @@ func alertCommand() command {
 			},
 		},
 		leaf{
-			name: "snooze", args: []string{"DURATION"}, dry: true, slow: true, run: runAlertSnooze,
+			name: "snooze", args: []string{"DURATION"}, dry: true, slow: true, run: runAlertSnooze, reach: reachAll,
 			flags: []cli.Flag{
 				flagAlertAppliance.define("only the alerts about `APPLIANCE`"),
 				flagAlertShare.define("only the alerts about `SHARE`"),
@@ -87,7 +87,7 @@ func alertCommand() command {
 			},
 		},
 		leaf{
-			name: "report", args: []string{"NAME", "PERIOD"}, dry: true, run: runAlertReport,
+			name: "report", args: []string{"NAME", "PERIOD"}, dry: true, run: runAlertReport, reach: reachAll,
 			help: commandDoc{
 				summary: "Send a daily or weekly summary to a channel",
 				details: "PERIOD is daily, weekly or off. A report lists the open problems and each place's copies, free space and last check. " +
@@ -96,7 +96,7 @@ func alertCommand() command {
 			},
 		},
 		leaf{
-			name: "test", slow: true, run: runAlertTest,
+			name: "test", slow: true, run: runAlertTest, reach: reachEach,
 			flags: []cli.Flag{flagReportNow.define("send a report instead, to the channels that get reports")},
 			help: commandDoc{
 				summary:  "Send a test alert through each configured channel",

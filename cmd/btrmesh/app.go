@@ -64,6 +64,7 @@ func commands() []command {
 		initCommand(),
 		demoCommand(),
 		clusterCommand(),
+		ownerCommand(),
 		pingCommand(),
 		gatewayCommand(),
 		guestCommand(),
@@ -129,17 +130,20 @@ type leaf struct {
 	name  string
 	args  []string // argument names; optional ones are in brackets; the last may end in "..."
 	flags []cli.Flag
-	needs []namedFlag              // flags that must be given
-	dry   bool                     // it has --dry-run
-	slow  bool                     // the daemon asks other appliances before it answers
-	long  bool                     // its duration depends on the amount of data, so it has no default timeout
-	local bool                     // it works without a running daemon
-	from  bool                     // it has fromFlags, with which it reads a vault or a disk itself
+	needs []namedFlag // flags that must be given
+	dry   bool        // it has --dry-run
+	slow  bool        // the daemon asks other appliances before it answers
+	long  bool        // its duration depends on the amount of data, so it has no default timeout
+	local bool        // it works without a running daemon
+	from  bool        // it has fromFlags, with which it reads a vault or a disk itself
+	reach reach
 	check func(*cli.Context) error // validates combinations of flags; may be nil
 	run   func(*session) error
 	help  commandDoc
 
 	takesSecret bool // errors must not quote its arguments
+	// isPublic reports whether every member may read what the command asks for. It then reads session.member. It may be nil.
+	isPublic func(*session) bool
 }
 
 // command converts l to a node of the tree, and adds the global flags.
@@ -193,15 +197,17 @@ func (l leaf) action(c *cli.Context) error {
 	if err := s.warnOnce(slices.Concat(s.idleFlagWarnings(), s.lostValueWarnings())); err != nil {
 		return err
 	}
-	if l.from {
-		err = s.runWithFrom(l.run)
-	} else {
-		err = l.run(s)
-	}
-	if err != nil {
+	if err := l.runWhereAsked(s); err != nil {
 		return err
 	}
 	return s.warnOnce(s.emptyValueWarnings()) // last, because many commands refuse an empty value
+}
+
+func (l leaf) runOnce(s *session) error {
+	if l.from {
+		return s.runWithFrom(l.run)
+	}
+	return l.run(s)
 }
 
 // isVariadic reports whether the last argument may be repeated, as in SHARE... or [SHARE...].
@@ -268,6 +274,8 @@ const (
 func globalFlags() []cli.Flag {
 	return []cli.Flag{
 		flagJSON.define("print JSON"),
+		flagOn.define("run the command on `APPLIANCE`, or on all of yours with \"all\""),
+		withEnv("BTRMESH_PASSPHRASE_FILE", flagPassphraseFile.define("read the owner's passphrase from `FILE` instead of the terminal")),
 		withEnv("BTRMESH_SOCKET", withDefault(defaultSocket, flagSocket.define("`PATH` of the daemon's control socket"))),
 		withEnv("BTRMESH_TIMEOUT", flagTimeout.define("wait at most `DURATION` for the daemon (default: 10s, or 60s for slow commands)")),
 		flagNoColor.define("print without colours"),

@@ -89,7 +89,7 @@ func applianceCommand() command {
 			},
 		},
 		leaf{
-			name: "replace", args: []string{"OLD", "[NEW]"}, dry: true, slow: true, run: runApplianceReplace,
+			name: "replace", args: []string{"OLD", "[NEW]"}, dry: true, slow: true, run: runApplianceReplace, reach: reachAll,
 			flags: []cli.Flag{flagNoWait.define("without NEW, exit after printing the invite")},
 			help: commandDoc{
 				summary: "Let a successor take the place of a lost or reinstalled appliance",

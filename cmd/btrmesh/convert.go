@@ -13,6 +13,9 @@ import (
 func runShareConvert(s *session) error {
 	req := control.ConvertFolder{Path: s.arg(0), Dry: s.dry}
 	if first, _, _ := strings.Cut(req.Path, "/"); first == "." || first == ".." {
+		if err := s.refuseRelative(req.Path); err != nil {
+			return err
+		}
 		absolute, err := filepath.Abs(req.Path)
 		if err != nil {
 			return fmt.Errorf("locate %s: %w", req.Path, err)

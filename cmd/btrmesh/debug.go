@@ -21,7 +21,7 @@ func debugCommand() command {
 		debugSendCommand(),
 		debugReceiveCommand(),
 		leaf{
-			name: "bundle", slow: true, run: runBundle,
+			name: "bundle", slow: true, run: runBundle, reach: reachHere,
 			flags: []cli.Flag{
 				flagOutput.define("`FILE` to write (default: btrmesh-DATE.tar.gz)", "o"),
 				nodeFlags()[0],

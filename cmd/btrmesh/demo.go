@@ -11,7 +11,7 @@ import (
 
 func demoCommand() command {
 	return leaf{
-		name: "demo", run: runDemo,
+		name: "demo", run: runDemo, reach: reachHere,
 		flags: []cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: "fill the share with a copy of `DIR` (default: up to 256 MiB of /usr/share)"},
 			&cli.BoolFlag{Name: "once", Usage: "exit after the last step instead of waiting for Ctrl-C"},

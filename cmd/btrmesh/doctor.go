@@ -20,7 +20,7 @@ const defaultPings = 5
 
 func doctorCommand() command {
 	return leaf{
-		name: "doctor", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor,
+		name: "doctor", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor, reach: reachEach,
 		flags: []cli.Flag{
 			flagOnly.define("run and list only these comma-separated `CHECKS`"),
 			flagVerbose.define("also list the checks that pass", "v"),

@@ -65,8 +65,11 @@ func fileCommand() command {
 // apiPath converts a path for the API. It accepts raw bytes as well as the escapes that btrmesh prints.
 func apiPath(typed string) string { return shell.EscapePath(shell.UnescapePath(typed)) }
 
-// workingDir returns the real current directory for the API, or "" if it was deleted.
-func workingDir() string {
+// workingDir returns the real current directory for the API, or "" if it was deleted or another appliance answers.
+func (s *session) workingDir() string {
+	if s.forwardedTo != "" {
+		return ""
+	}
 	dir, _ := syscall.Getwd()
 	return shell.EscapePath(dir)
 }
@@ -82,7 +85,7 @@ func (s *session) rejectEmpty(flags ...textFlag) error {
 }
 
 func runFileVersions(s *session) error {
-	req := fileapi.FileRequest{Path: apiPath(s.arg(0)), Cwd: workingDir()}
+	req := fileapi.FileRequest{Path: apiPath(s.arg(0)), Cwd: s.workingDir()}
 	a, err := callOrBrowse(s, control.RouteFileVersions, (*browse.Browser).Versions, req)
 	if err != nil {
 		return err
@@ -112,7 +115,7 @@ func runFileList(s *session) error {
 		return s.listRecentDeletions()
 	}
 	req := fileapi.ListFiles{
-		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), Deleted: s.has(flagDeleted), Limit: fileapi.MaxFilePage,
+		Path: apiPath(s.arg(0)), Cwd: s.workingDir(), At: s.text(flagAt), Deleted: s.has(flagDeleted), Limit: fileapi.MaxFilePage,
 	}
 	a, err := allPages(func(previous fileapi.FileList) (control.Answer[fileapi.FileList], error) {
 		req.After = previous.Next

@@ -36,7 +36,7 @@ func runFileFind(s *session) error {
 	words := apiPath(strings.Join(s.args(), " "))
 	in := apiPath(s.text(flagIn))
 	if in != "" {
-		err := s.findInShare(fileapi.FindFiles{Path: in, Cwd: workingDir(), Pattern: words, Words: true})
+		err := s.findInShare(fileapi.FindFiles{Path: in, Cwd: s.workingDir(), Pattern: words, Words: true})
 		mayHaveShares := path.IsAbs(in) && err != nil && problem.AsError(err).Code == problem.CodeShareNotFound
 		if !mayHaveShares {
 			return err

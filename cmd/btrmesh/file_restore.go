@@ -23,7 +23,7 @@ import (
 // restorePath restores the file or folder that the command line names.
 func (s *session) restorePath() error {
 	req := fileapi.RestoreFile{
-		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
+		Path: apiPath(s.arg(0)), Cwd: s.workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
 		Overwrite: s.has(flagOverwrite), Force: s.has(flagForce), Since: s.text(flagSinceTime),
 		Tolerance: s.tolerance(), Bandwidth: s.bandwidth(), DryRun: s.dry.DryRun,
 	}
@@ -41,7 +41,7 @@ func (s *session) restorePath() error {
 
 // undoRestore reverses the last restore at the path that the command line names.
 func (s *session) undoRestore() error {
-	req := fileapi.UndoRestore{Path: apiPath(s.arg(0)), Cwd: workingDir(), DryRun: s.dry.DryRun}
+	req := fileapi.UndoRestore{Path: apiPath(s.arg(0)), Cwd: s.workingDir(), DryRun: s.dry.DryRun}
 	a, err := call(s, control.RouteFileUndo, req)
 	if err != nil {
 		return err

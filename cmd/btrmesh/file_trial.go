@@ -28,7 +28,7 @@ func runFileTest(s *session) error {
 	if err := s.rejectEmpty(flagTo); err != nil {
 		return err
 	}
-	req := fileapi.TestRestore{Path: apiPath(s.arg(0)), Cwd: workingDir(), To: apiPath(s.text(flagTo)), DryRun: s.dry.DryRun}
+	req := fileapi.TestRestore{Path: apiPath(s.arg(0)), Cwd: s.workingDir(), To: apiPath(s.text(flagTo)), DryRun: s.dry.DryRun}
 	if req.To != "" && !path.IsAbs(req.To) {
 		req.To = path.Join(req.Cwd, req.To)
 	}

@@ -45,8 +45,6 @@ func (s *session) runWithFrom(run func(*session) error) error {
 	switch {
 	case s.given(flagFrom) && s.given(flagFromDisk):
 		return problem.Usage("give either --from or --from-disk.")
-	case s.given(flagFrom) && s.given(flagOn):
-		return problem.Usage("give either --from or --on.")
 	case !s.readsBackup() && s.hasVaultSecrets():
 		return problem.Usage("--key-file, --credentials, --cacert, --ssh-key and --host-key need --from.")
 	}

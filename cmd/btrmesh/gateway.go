@@ -20,7 +20,7 @@ func gatewayCommand() command {
 				"The appliances connect directly whenever their routers allow it.",
 		},
 		leaf{
-			name: "status", run: runGatewayStatus,
+			name: "status", run: runGatewayStatus, reach: reachEach,
 			help: commandDoc{
 				summary:  "Show the clients of this gateway, and the gateways in use",
 				examples: []string{"btrmesh gateway status"},

@@ -19,7 +19,7 @@ const (
 
 func acknowledgeCommand() command {
 	return leaf{
-		name: "acknowledge", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runAcknowledge,
+		name: "acknowledge", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runAcknowledge, reach: reachAll,
 		flags: []cli.Flag{
 			flagFrom.define("only the shares of the appliance `NAME`"),
 			flagSnapshot.define("end only the alarm of `SNAPSHOT` of one share or replica, of either kind"),
@@ -27,8 +27,9 @@ func acknowledgeCommand() command {
 			flagRoutine.define("such changes are normal for SHARE: raise no alarm for up to twice as many files, unless they become unreadable"),
 		},
 		help: commandDoc{
-			summary: "End the mass-change alarms of this appliance, for all shares of an incident",
-			details: "On a target, it also ends the source's alarm. A source cannot end the alarms of its targets. " +
+			summary: "End the mass-change alarms, for all shares of an incident",
+			details: "With the owner's passphrase, it ends them on all your appliances. Otherwise a target also ends the source's alarm, " +
+				"but a source cannot end those of its targets. " +
 				"The snapshots from before the changes stay pinned for at least a week.",
 			examples: []string{
 				"sudo btrmesh acknowledge --from nas-a", "sudo btrmesh acknowledge scans --routine",
@@ -50,6 +51,15 @@ func runAcknowledge(s *session) error {
 		var lines []string
 		for _, change := range done.Changes {
 			lines = append(lines, s.acknowledged(change)...)
+		}
+		for _, other := range done.Others {
+			if other.Result == nil {
+				continue
+			}
+			for _, change := range other.Result.Changes {
+				lines = append(lines, each(s.acknowledged(change), func(line string) string { return line + " (" + other.Appliance + ")" })...)
+			}
+			lines = append(lines, each(other.Result.Undecided.Strings(), func(line string) string { return hint.Forward(line, other.Appliance) })...)
 		}
 		if len(done.Accepted) > 0 || len(done.Changes) > len(done.Shares) {
 			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Shares, ", ")+".")

@@ -40,7 +40,7 @@ func guestCommand() command {
 	return group("guest",
 		commandDoc{summary: "Manage the friends who keep a vault on this appliance"},
 		leaf{
-			name: "list", slow: true, run: runGuestList,
+			name: "list", slow: true, run: runGuestList, reach: reachEach,
 			help: commandDoc{
 				summary:  "List the guests and their usage",
 				examples: []string{"btrmesh guest list"},
@@ -81,7 +81,7 @@ func indentedWarnings(warnings []string) []string {
 }
 
 func runVaultHost(s *session) error {
-	dir, err := locationOf(s.arg(0))
+	dir, err := s.locationOf(s.arg(0))
 	if err != nil {
 		return err
 	}

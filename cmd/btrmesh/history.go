@@ -18,7 +18,7 @@ const defaultHistoryLimit = 20
 
 func historyCommand() command {
 	return leaf{
-		name: "history", slow: true, run: runHistory,
+		name: "history", slow: true, run: runHistory, reach: reachEach,
 		flags: append([]cli.Flag{
 			flagAll.define("include every appliance in the mesh"),
 			flagSend.define("show only sent runs"),

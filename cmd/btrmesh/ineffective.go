@@ -49,7 +49,6 @@ var idleFlags = []struct {
 	{"metrics", modeWith(flagWrite), []namedFlag{flagJSON}},
 	{"ping", modeWith(flagData), []namedFlag{flagCount}},
 	{"recover", codelessMode, []namedFlag{flagAt}},
-	{"replica list", modeWith(flagFromDisk), []namedFlag{flagOn}},
 	{"restore", backupMode, []namedFlag{flagPool}},
 	{"restore", modeWith(flagUndo), []namedFlag{flagAllowMissing, flagSkipDamaged, flagNoLimit}},
 	{"restore", modeWith(flagTest), []namedFlag{flagPool}},

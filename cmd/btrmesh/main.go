@@ -26,13 +26,17 @@ func main() {
 	os.Exit(<-code)
 }
 
-// run is the whole program: it returns the exit code. Every error is printed
-// here, once.
+// run is the whole program: it returns the exit code.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	err := execute(args, stdin, stdout, stderr)
 	if err == nil {
 		return problem.ExitOK
 	}
+	return report(err, args, stderr)
+}
+
+// report prints the error of a command line, and returns its exit code.
+func report(err error, args []string, stderr io.Writer) int {
 	if silent, ok := errors.AsType[exitError](err); ok {
 		return int(silent)
 	}

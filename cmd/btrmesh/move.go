@@ -53,7 +53,7 @@ func runRollback(s *session) error {
 
 func takeOverCommand(
 	name string, route control.Route[control.TakeOver, control.ShareOperation], all string, help commandDoc, more ...cli.Flag,
-) command {
+) leaf {
 	return leaf{
 		name: name, args: []string{"[SHARE...]"}, dry: true, slow: true, help: help,
 		flags: append([]cli.Flag{
@@ -76,7 +76,7 @@ func takeOverCommand(
 				}
 			})
 		},
-	}.command()
+	}
 }
 
 func failoverCommand() command {
@@ -88,17 +88,19 @@ func failoverCommand() command {
 	}
 	return takeOverCommand("failover", control.RouteFailover, "all shares of that appliance that have a copy here", help,
 		flagAs.define("give the one live share the new `NAME`"),
-		flagUndo.define("end the failover without sending anything back; the shares stay here, read-only"))
+		flagUndo.define("end the failover without sending anything back; the shares stay here, read-only")).command()
 }
 
 func failbackCommand() command {
 	help := commandDoc{
 		summary: "Take shares back after a failover, with their tasks and history",
-		details: "Run it on the original appliance, after a handover on the other one. The original shares are updated in place, " +
-			"and their present state is pinned first.",
+		details: "Run it on the original appliance. If the other one is not yours, run handover there first. " +
+			"The original shares are updated in place, and their present state is pinned first.",
 		examples: []string{"sudo btrmesh failback --all --from nas-b"},
 	}
-	return takeOverCommand("failback", control.RouteFailback, "all shares that the appliance has taken over from this one", help)
+	failback := takeOverCommand("failback", control.RouteFailback, "all shares that the appliance has taken over from this one", help)
+	failback.reach = reachAll
+	return failback.command()
 }
 
 func handoverCommand() command {

@@ -10,7 +10,7 @@ func noticeCommand() command {
 	return group("notice",
 		commandDoc{summary: "List and dismiss notices"},
 		leaf{
-			name: "list", slow: true, run: runNoticeList,
+			name: "list", slow: true, run: runNoticeList, reach: reachEach,
 			help: commandDoc{
 				summary:  "List notices, including dismissed ones",
 				examples: []string{"btrmesh notice list"},

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -24,20 +25,21 @@ func pairCommand() command {
 	return group("pair",
 		commandDoc{summary: "Add appliances to the mesh"},
 		leaf{
-			name: "invite", run: runPairInvite,
+			name: "invite", slow: true, run: runPairInvite,
 			flags: append(grantFlags("allow the joining appliance to replicate into the local `POOL`"),
+				flagMine.define("both appliances are yours: run them from either one, and let them copy to each other"),
 				flagTTL.define("expire the invite after `DURATION` (default: 15m)"),
 				flagNoWait.define("exit after printing the invite")),
 			help: commandDoc{
 				summary:  "Create an invite and wait until it is used",
-				details:  "Run the printed command on the other appliance. Each invite works once.",
-				examples: []string{"sudo btrmesh pair invite", "sudo btrmesh pair invite --receive-into tank --quota 2T"},
+				details:  "Run the printed command on the other appliance. Each invite works once. The first --mine prints the owner's passphrase.",
+				examples: []string{"sudo btrmesh pair invite --mine", "sudo btrmesh pair invite --receive-into tank --quota 2T"},
 			},
 		},
 		leaf{
 			name: "join",
-			args: []string{"CODE"}, slow: true, run: runPairJoin, needs: []namedFlag{flagAt},
-			flags: append([]cli.Flag{flagAt.define("`HOST[:PORT]` of the inviting appliance, or of its gateway")},
+			args: []string{"CODE"}, slow: true, run: runPairJoin, reach: reachHere, needs: []namedFlag{flagAt},
+			flags: append([]cli.Flag{flagAt.define("`HOST[:PORT]` of the inviting appliance, or of its gateway"), joinAsMineFlag()},
 				grantFlags("allow the inviting appliance to replicate into the local `POOL`")...),
 			help: commandDoc{
 				summary:  "Join a mesh with an invite code",
@@ -55,7 +57,7 @@ func pairCommand() command {
 			},
 		},
 		leaf{
-			name: "list", run: runPairList,
+			name: "list", run: runPairList, reach: reachEach,
 			help: commandDoc{
 				summary:  "List open invites",
 				examples: []string{"btrmesh pair list"},
@@ -68,6 +70,10 @@ func pairCommand() command {
 				examples: []string{"sudo btrmesh pair revoke 3"},
 			},
 		})
+}
+
+func joinAsMineFlag() cli.Flag {
+	return flagMine.define("this appliance is yours too; it asks for the owner's passphrase")
 }
 
 // grantFlags returns the flags that grant access to a pool during pairing.
@@ -93,7 +99,21 @@ func runPairInvite(s *session) error {
 	}
 	req := control.CreateInvite{
 		ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota),
-		TTLSeconds: s.seconds(flagTTL),
+		TTLSeconds: s.seconds(flagTTL), Mine: s.has(flagMine),
+	}
+	if !req.Mine || s.forwardedTo != "" { // that appliance has an owner, and must not get the passphrase
+		return s.inviteToPair(req)
+	}
+	return s.withPassphraseIfNeeded(func(passphrase string) error {
+		req.Passphrase = passphrase
+		return s.inviteToPair(req)
+	})
+}
+
+func (s *session) inviteToPair(req control.CreateInvite) error {
+	next := hint.Protect
+	if req.Mine {
+		next = next.With("--on", allAppliances)
 	}
 	return s.invite(req, func(last control.Answer[control.Invite]) error {
 		if s.json {
@@ -102,7 +122,7 @@ func runPairInvite(s *session) error {
 		who := last.Value.UsedBy
 		from := shortID(who.ID).text + say.Prefixed(", ", who.Address)
 		return s.block("✓ "+who.Name+" ("+from+") is paired"+say.Prefixed(" and may write into ", last.Value.ReceiveInto)+".",
-			"  "+hint.Protect.Intro("next").String())
+			"  "+next.Intro("next").String())
 	})
 }
 
@@ -116,17 +136,20 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 			grants = "It lets the joining appliance write into pool " + i.ReceiveInto + " here" +
 				s.Size(", at most %s", i.QuotaBytes) + "."
 		}
+		if i.Mine {
+			grants = "With the owner's passphrase, the joining appliance becomes one of yours."
+		}
 		where, at := "On the other appliance run:", i.Address
 		if i.Address == "" {
 			where, at = i.Appliance+" has no network address yet. Replace HOST with its address and run on the other appliance:", "HOST"
 		}
-		commands := []string{"    " + hint.PairJoin.For(i.Code).With("--at", at).ForOthers().String(), ""}
+		commands := []string{"    " + hint.PairJoin.For(i.Code).With("--at", at).SwitchIf("--mine", i.Mine).ForOthers().String(), ""}
 		if req.Replaces != "" {
 			grants = "The joining appliance takes the place of the lost one."
-			recovers := "    " + step.RecoverFrom(i.Code).With("--at", at).ForOthers().String()
+			recovers := "    " + step.RecoverFrom(i.Code).With("--at", at).SwitchIf("--mine", i.Mine).ForOthers().String()
 			commands = append([]string{recovers, "", "To pair it now and recover later:", ""}, commands...)
 		}
-		return slices.Concat([]string{
+		return slices.Concat(passphraseLines(i.Passphrase), []string{
 			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text,
 				quantity.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
 			grants, where, "",
@@ -180,9 +203,17 @@ func runPairJoin(s *session) error {
 			return problem.Usage("there is no code on stdin.")
 		}
 	}
-	return ask(s, control.RouteJoin, control.JoinMesh{
+	req := control.JoinMesh{
 		Code: code, Address: cmp.Or(s.text(flagAt), address), ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota),
-	}, joinedLines)
+		Mine: s.has(flagMine),
+	}
+	if req.Mine {
+		var err error
+		if req.Passphrase, err = s.needPassphrase(); err != nil {
+			return err
+		}
+	}
+	return ask(s, control.RouteJoin, req, joinedLines)
 }
 
 // typedInvite reads lines from stdin until they contain a whole invite code or one is empty.
@@ -212,6 +243,9 @@ func joinedLines(j control.Joined) []string {
 		"✓ paired with " + j.Inviter + "; " + j.Self + " is now one of " +
 			quantity.Count(int64(len(j.Appliances)), "appliance") + ": " + strings.Join(j.Appliances, ", ") + ".",
 	}
+	if j.Owner != nil {
+		return slices.Concat(lines, ownerDetails(*j.Owner), each(say.Others(j.Owner.Replaced), func(t phrase.Text) string { return "  " + t.String() }))
+	}
 	mine := "  " + j.Inviter + " has not granted " + j.Self + " access to any pool."
 	if j.MayWriteInto != "" {
 		mine = "  " + j.Inviter + " lets " + j.Self + " write into its pool " + j.MayWriteInto + "."
@@ -228,7 +262,7 @@ func joinedLines(j control.Joined) []string {
 // defaultTimeout longer.
 func runPairDiscover(s *session) error {
 	search := min(max(cmp.Or(flagTimeout.value(s.line), 3*time.Second), time.Second), 30*time.Second)
-	s.client = control.NewClient(s.text(flagSocket), search+defaultTimeout)
+	s.client = s.client.WithTimeout(search + defaultTimeout)
 	a, err := call(s, control.RouteDiscover, control.DiscoverRequest{TimeoutSeconds: int64(search / time.Second)})
 	if err != nil {
 		return err

@@ -45,7 +45,7 @@ func policyCommand() command {
 			},
 		},
 		leaf{
-			name: "list", slow: true, run: runPolicyList,
+			name: "list", slow: true, run: runPolicyList, reach: reachEach,
 			help: commandDoc{
 				summary:  "List policies",
 				examples: []string{"btrmesh policy list"},

@@ -30,7 +30,7 @@ func poolCommand() command {
 	return group("pool",
 		commandDoc{summary: "Manage btrfs file systems and access to them"},
 		leaf{
-			name: "list", flags: scopeFlags(), slow: true, run: runPoolList,
+			name: "list", flags: scopeFlags(), slow: true, reach: reachEach, isPublic: always, run: runPoolList,
 			help: commandDoc{
 				summary:  "List pools",
 				examples: []string{"btrmesh pool list --all"},
@@ -92,7 +92,7 @@ func shareCommand() command {
 	return group("share",
 		commandDoc{summary: "Manage shares, the writable subvolumes of pools"},
 		leaf{
-			name: "list", flags: scopeFlags(), slow: true, run: runShareList,
+			name: "list", flags: scopeFlags(), slow: true, reach: reachEach, isPublic: always, run: runShareList,
 			help: commandDoc{
 				summary:  "List shares and their targets",
 				examples: []string{"btrmesh share list --on nas-b"},
@@ -108,7 +108,7 @@ func shareCommand() command {
 			},
 		},
 		leaf{
-			name: "forget", args: []string{"SHARE"}, dry: true, long: true, run: runShareForget,
+			name: "forget", args: []string{"SHARE"}, dry: true, long: true, run: runShareForget, reach: reachAll,
 			help: commandDoc{
 				summary: "Stop copying a share, and delete its snapshots and copies here",
 				details: "It excludes the share from the policies and archives its tasks. It deletes the local snapshots, and the copies on " +
@@ -120,12 +120,9 @@ func shareCommand() command {
 	)
 }
 
-// scopeFlags returns the flags that select the appliances to query.
+// scopeFlags returns the flag that selects all members.
 func scopeFlags() []cli.Flag {
-	return []cli.Flag{
-		flagOn.define("query `APPLIANCE` instead of this appliance"),
-		flagAll.define("include every appliance in the mesh"),
-	}
+	return []cli.Flag{flagAll.define("include every appliance in the mesh")}
 }
 
 // checkScope rejects --on together with --all.
@@ -140,7 +137,7 @@ func runPoolList(s *session) error {
 	if err := s.checkScope(); err != nil {
 		return err
 	}
-	a, err := call(s, control.RoutePools, control.Where{On: s.text(flagOn), All: s.has(flagAll)})
+	a, err := call(s, control.RoutePools, control.Where{On: s.member, All: s.has(flagAll)})
 	if err != nil {
 		return err
 	}
@@ -170,7 +167,7 @@ func runShareList(s *session) error {
 	if !s.has(flagAll) {
 		first = 1
 	}
-	return list(s, control.RouteShares, control.Where{On: s.text(flagOn), All: s.has(flagAll)},
+	return list(s, control.RouteShares, control.Where{On: s.member, All: s.has(flagAll)},
 		hint.Shell("sudo btrfs subvolume create POOLPATH/NAME").Intro("No shares found. Create one").String(), titles[first:],
 		func(share control.Share) row {
 			return row{share.Self && s.has(flagAll), []cell{

@@ -15,7 +15,7 @@ const flagPolicy textFlag = "policy"
 
 func protectCommand() command {
 	return leaf{
-		name: "protect", args: []string{"[SHARE...]"}, dry: true, long: true, check: checkSettingFlags, run: runProtect,
+		name: "protect", args: []string{"[SHARE...]"}, dry: true, long: true, check: checkSettingFlags, run: runProtect, reach: reachEach,
 		flags: append(policyFlags(), flagPolicy.define("create or extend `POLICY` (default: one with the same targets)")),
 		help: commandDoc{
 			summary: "Keep copies of all shares, or of the named ones",
@@ -41,7 +41,7 @@ func runProtect(s *session) error {
 	req := control.Protect{SetPolicy: s.policyRequest(s.dry), Names: s.args()}
 	req.Name = s.text(flagPolicy)
 	for i, to := range req.To {
-		absolute, err := locationOf(to)
+		absolute, err := s.locationOf(to)
 		if err != nil {
 			return err
 		}

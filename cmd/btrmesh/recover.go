@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/certs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
@@ -26,6 +27,7 @@ func recoverCommand() command {
 			flagFrom.define("recover from `LOCATION`: a vault, a mounted backup disk, or the code or name of the appliance that ran appliance replace"),
 			flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
 			flagAt.define("if LOCATION is a code: `HOST[:PORT]` of the appliance that printed it, or of its gateway"),
+			joinAsMineFlag(),
 			credentialsFlag(),
 			caCertFlag(),
 			sshKeyFlag(),
@@ -51,6 +53,9 @@ func runRecover(s *session) error {
 	}
 	if !s.given(flagFrom) && (s.hasVaultSecrets() || s.given(flagAsOf) || s.given(flagAt)) {
 		return problem.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key, --at and --as-of need --from.")
+	}
+	if purpose, _ := certs.PurposeOf(s.text(flagFrom)); s.has(flagMine) && purpose != certs.ForMesh {
+		return problem.Usage("--mine needs the code of appliance replace in --from.").Hint(hint.OwnerClaim)
 	}
 	scope := &control.RecoveryScope{Shares: s.args()}
 	if s.given(flagFrom) {

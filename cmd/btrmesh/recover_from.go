@@ -17,7 +17,7 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 	if err := s.rejectEmpty(flagFrom); err != nil {
 		return false, err
 	}
-	from, err := locationOf(s.text(flagFrom))
+	from, err := s.locationOf(s.text(flagFrom))
 	if err != nil {
 		return false, err
 	}
@@ -37,7 +37,7 @@ func (s *session) openSource(scope *control.RecoveryScope) (goOn bool, err error
 		return false, problem.Usage("--key-file, --credentials, --cacert, --ssh-key, --host-key and --as-of " +
 			"need the location of a vault in --from.")
 	case isInvite:
-		scope.Sender, err = s.joinAsSuccessor(from)
+		scope.Sender, err = s.succeed(from)
 		return true, err
 	case isPlace:
 		scope.Place = from
@@ -54,12 +54,55 @@ func (s *session) isPoolToRead(location string) bool {
 	if !filepath.IsAbs(location) {
 		return false
 	}
+	if s.forwardedTo != "" { // the disk cannot be inspected from here, but only a vault has a key
+		return !s.hasVaultSecrets()
+	}
 	found, _ := ondisk.Inspect(s.ctx, location) // the daemon may read more, and says what it cannot
 	return found.Source(s.hasVaultSecrets()) == ondisk.FromPool
 }
 
 // vaultLocation tells a location from the name of a place.
 var vaultLocation = regexp.MustCompile(`^(/|(s3|rest|sftp|friend):)|://`)
+
+// succeed is joinAsSuccessor, followed by the claim of --mine. With that, the owner's other appliances pass on their copies too.
+func (s *session) succeed(code string) (inviter string, err error) {
+	if !s.has(flagMine) {
+		return s.joinAsSuccessor(code)
+	}
+	if s.forwardedTo != "" {
+		return "", problem.Fail(problem.CodeLocalOnly, "appliance", s.forwardedTo)
+	}
+	passphrase, err := s.needPassphrase()
+	if err != nil {
+		return "", err
+	}
+	if inviter, err = s.joinAsSuccessor(code); err != nil {
+		return "", err
+	}
+	claimed, err := call(s, control.RouteOwnerClaim, control.ClaimOwner{Passphrase: passphrase, ReceiveInto: s.text(flagPool)})
+	if err != nil {
+		return "", withPoolFlag(problem.AsError(err))
+	}
+	lines := []string{"✓ " + claimed.Value.Appliance + " accepts the owner's passphrase."}
+	for _, other := range claimed.Value.Replaced {
+		if other.Error != nil {
+			lines = append(lines, "  "+other.Appliance+" has not passed on its copies yet: "+other.Error.Error()+" Repeat this command later.")
+			continue
+		}
+		lines = append(lines, "✓ It also replaces "+other.Result.Appliance+" on "+other.Appliance+".")
+	}
+	return inviter, s.note(lines...)
+}
+
+// withPoolFlag makes the error of a claim suggest the flag that recover has for its pool.
+func withPoolFlag(e *problem.Error) *problem.Error {
+	if len(e.Retries) == 0 {
+		return e
+	}
+	usage := problem.Usage("%s", e.Msg).Hint(hint.Again("--pool", e.Retries[0].Value))
+	usage.Facts = e.Facts
+	return usage
+}
 
 // joinAsSuccessor pairs with the appliance that has printed a code, unless an earlier command has done so. It returns its ID.
 func (s *session) joinAsSuccessor(code string) (string, error) {

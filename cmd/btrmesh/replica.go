@@ -19,8 +19,7 @@ func replicaCommand() command {
 	return group("replica",
 		commandDoc{summary: "List, repair and delete the replicas on this appliance"},
 		leaf{
-			name: "list", from: true, run: runReplicaList, slow: true,
-			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance")},
+			name: "list", from: true, run: runReplicaList, slow: true, reach: reachEach, isPublic: always,
 			help: commandDoc{
 				summary:  "List replicas",
 				examples: []string{"btrmesh replica list --on nas-b"},
@@ -100,7 +99,7 @@ func runReceiveList(s *session) error {
 }
 
 func runReplicaList(s *session) error {
-	return listOrRead(s, control.RouteReplicaList, replicasOnDisk, control.Where{On: s.text(flagOn)}, noReplica(),
+	return listOrRead(s, control.RouteReplicaList, replicasOnDisk, control.Where{On: s.member}, noReplica(),
 		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "LAST RECEIVE", "LAG", "~STATE", ">EST. SIZE"}, func(r control.Replica) row {
 			snapshots, size := textCell(""), textCell("")
 			if r.EstimatedBytes > 0 {

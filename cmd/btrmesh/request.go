@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -30,13 +31,14 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 	}
 	var text []string
 	p, restore := planOf(a)
+	others := partsOf(a)
 	if protected, ok := any(a.Value).(control.Protected); ok && p != nil { // in the units and the zone of the command
 		p.Facts = s.Protected(protected)
 	}
 	if p != nil {
 		text = append(s.planLines(*p), phrase.Strings(s.RestorePlanWithGaps(restore))...)
 	} else {
-		text = lines(a.Value)
+		text = append(lines(a.Value), each(say.Others(others), func(line phrase.Text) string { return "  " + line.String() })...)
 	}
 	if s.json {
 		err = s.raw(a.Raw)
@@ -46,7 +48,20 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 	if err == nil && p != nil && p.Refused != nil {
 		return p.Refused
 	}
-	return err
+	return cmp.Or(err, control.Unfinished(others))
+}
+
+// partsOf extracts what any request has done on the owner's other appliances.
+func partsOf[T any](a control.Answer[T]) []control.Part[control.None] {
+	var answer struct {
+		Item struct {
+			Others []control.Part[control.None] `json:"others"`
+		} `json:"item"`
+	}
+	if json.Unmarshal(a.Raw, &answer) != nil { // the item is not an object
+		return nil
+	}
+	return answer.Item.Others
 }
 
 // askConfirmed is like ask, for commands that can lose data. Without --dry-run or --yes, it first performs a dry

@@ -43,6 +43,11 @@ type session struct {
 	now    time.Time      // time of the last response; ages are relative to it
 	backup *browse.Backup // the place of --from, once it is open
 	warned []string       // see warnOnce
+
+	member      string         // whose public facts a command lists; empty for this appliance
+	forwardedTo string         // the other appliance that answers the requests, if any
+	passphrase  string         // once it has been read
+	ownership   *control.Owner // see owner
 }
 
 // newSession reads the global flags. The caller must call stop to release the signal handler.
@@ -115,14 +120,14 @@ func (s *session) raw(line []byte) error { return s.print(string(line) + "\n") }
 func (s *session) say(format string, args ...any) error { return s.block(fmt.Sprintf(format, args...)) }
 
 // block prints lines to stdout.
-func (s *session) block(lines ...string) error { return s.print(plain(lines...)) }
+func (s *session) block(lines ...string) error { return s.print(plain(each(lines, s.forwarded)...)) }
 
 // note prints lines to stderr unless --quiet is set.
 func (s *session) note(lines ...string) error {
 	if s.has(flagQuiet) {
 		return nil
 	}
-	_, err := io.WriteString(s.err.w, plain(lines...))
+	_, err := io.WriteString(s.err.w, plain(each(lines, s.forwarded)...))
 	return err
 }
 

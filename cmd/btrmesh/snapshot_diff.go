@@ -21,7 +21,7 @@ func snapshotDiffLeaf() leaf {
 
 func runSnapshotDiff(s *session) error {
 	req := fileapi.DiffSnapshots{
-		Path: apiPath(s.arg(0)), Cwd: workingDir(), From: s.arg(1), To: s.arg(2), Limit: fileapi.MaxFilePage,
+		Path: apiPath(s.arg(0)), Cwd: s.workingDir(), From: s.arg(1), To: s.arg(2), Limit: fileapi.MaxFilePage,
 	}
 	a, err := allPages(func(previous fileapi.SnapshotDiff) (control.Answer[fileapi.SnapshotDiff], error) {
 		if previous.Next != "" { // keep to the same snapshots, even if newer ones have appeared

@@ -23,7 +23,7 @@ const (
 
 func spaceCommand() command {
 	return leaf{
-		name: "space", args: []string{"[SHARE]"}, slow: true, run: runSpace, flags: []cli.Flag{
+		name: "space", args: []string{"[SHARE]"}, slow: true, run: runSpace, reach: reachEach, flags: []cli.Flag{
 			flagSpaceFolder.define("show only the largest folders in `PATH`, relative to SHARE; . is its top"),
 			flagSpaceVault.define("show only the newest files and the history in `VAULT`"),
 		},

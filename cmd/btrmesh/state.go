@@ -103,7 +103,7 @@ func stateCommand() command {
 	return group("state",
 		commandDoc{summary: "Check, back up and restore the daemon's database"},
 		leaf{
-			name: "check", slow: true, run: runStateCheck,
+			name: "check", slow: true, run: runStateCheck, reach: reachEach,
 			help: commandDoc{
 				summary:  "Check the database for damage",
 				examples: []string{"btrmesh state check"},

@@ -100,7 +100,7 @@ func (s *session) watchStatus(listed shareSelector) error {
 
 // status prints the overview once. With --check it prints only warnings, and the worst one sets the exit code.
 func (s *session) status(listed shareSelector) error {
-	a, err := call(s, control.RouteStatus, control.StatusRequest{Appliance: s.arg(0)})
+	a, err := call(s, control.RouteStatus, control.StatusRequest{Appliance: cmp.Or(s.arg(0), s.member)})
 	switch {
 	case err != nil:
 		return err

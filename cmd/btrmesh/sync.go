@@ -13,7 +13,7 @@ import (
 
 func syncCommand() command {
 	return leaf{
-		name: "sync", args: []string{"[SHARE...]"}, dry: true, long: true, run: runSync,
+		name: "sync", args: []string{"[SHARE...]"}, dry: true, long: true, run: runSync, reach: reachEach,
 		flags: []cli.Flag{flagTo.define("copy only to `PLACE`: an appliance, a pool, a vault or the mount point of a disk")},
 		help: commandDoc{
 			summary: "Copy the latest changes now and wait",
@@ -30,7 +30,7 @@ func runSync(s *session) error {
 	if err := s.rejectEmpty(flagTo); err != nil {
 		return err
 	}
-	to, err := locationOf(s.text(flagTo))
+	to, err := s.locationOf(s.text(flagTo))
 	if err != nil {
 		return err
 	}

@@ -41,7 +41,8 @@ func taskCommand() command {
 			},
 		},
 		leaf{
-			name: "list", run: runTaskList,
+			name: "list", run: runTaskList, reach: reachEach,
+			isPublic: func(s *session) bool { return !s.has(flagArchived) },
 			flags: []cli.Flag{
 				flagEnabled.define("show only enabled tasks"),
 				flagDisabled.define("show only disabled tasks"),
@@ -148,6 +149,7 @@ func taskCommand() command {
 func runTaskList(s *session) error {
 	req := control.TasksRequest{
 		Enabled: s.has(flagEnabled), Disabled: s.has(flagDisabled), Late: s.has(flagLate), Archived: s.has(flagArchived),
+		On: s.member,
 	}
 	if req.Enabled && req.Disabled {
 		return problem.Usage("--enabled and --disabled cannot be used together.")

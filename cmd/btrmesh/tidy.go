@@ -3,6 +3,7 @@ package main
 import (
 	"slices"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -10,9 +11,9 @@ import (
 
 func tidyCommand() command {
 	return leaf{
-		name: "tidy", args: []string{"[SHARE...]"}, dry: true, long: true, run: runTidy,
+		name: "tidy", args: []string{"[SHARE...]"}, dry: true, long: true, run: runTidy, reach: reachAll,
 		help: commandDoc{
-			summary: "Delete what ended failovers have left on this appliance",
+			summary: "Delete what ended failovers have left on your appliances",
 			details: "It deletes the read-only shares that are live on another appliance again, with their local snapshots, and the " +
 				"replicas that carried shares back. It keeps whatever is pinned or mounted. " +
 				"It deletes a share that may have the only copy of a file only if you name it.",
@@ -55,5 +56,12 @@ func (s *session) tidyingLines(t control.Tidied, success string) []string {
 	if !t.ChangesAnything() {
 		success = "Nothing was deleted on " + t.Appliance + "."
 	}
-	return withNext(s.withLosses(t.History, slices.Concat([]string{success}, factLines(say.Tidying(t)))...), t.Next.Strings())
+	lines := s.withLosses(t.History, slices.Concat([]string{success}, factLines(say.Tidying(t)))...)
+	for _, other := range t.Others {
+		if other.Result != nil && len(other.Result.Deleted)+len(other.Result.Kept) > 0 {
+			theirs := each(factLines(say.Tidying(*other.Result)), func(line string) string { return hint.Forward(line, other.Appliance) })
+			lines = slices.Concat(lines, []string{"On " + other.Appliance + ":"}, theirs)
+		}
+	}
+	return withNext(lines, t.Next.Strings())
 }

@@ -73,7 +73,7 @@ func vaultCommand() command {
 			},
 		},
 		leaf{
-			name: "list", run: runVaultList,
+			name: "list", run: runVaultList, reach: reachEach,
 			help: commandDoc{
 				summary:  "List the vaults and their state",
 				examples: []string{"btrmesh vault list"},
@@ -135,9 +135,12 @@ func vaultCommand() command {
 }
 
 // locationOf makes a relative path absolute, because the daemon has another working directory.
-func locationOf(given string) (string, error) {
+func (s *session) locationOf(given string) (string, error) {
 	given = parse.Address(given)
 	if strings.HasPrefix(given, "./") || strings.HasPrefix(given, "../") {
+		if err := s.refuseRelative(given); err != nil {
+			return "", err
+		}
 		return filepath.Abs(given)
 	}
 	return given, nil
@@ -148,7 +151,7 @@ func runVaultAdd(s *session) (err error) {
 	if s.given(flagReadData) {
 		req.ReadData = new(s.has(flagReadData))
 	}
-	if req.Location, err = locationOf(s.arg(1)); err != nil {
+	if req.Location, err = s.locationOf(s.arg(1)); err != nil {
 		return err
 	}
 	if err := s.readServerFiles(&req); err != nil {

@@ -9,7 +9,7 @@ import (
 
 func verifyCommand() command {
 	return leaf{
-		name: "verify", args: []string{"[SHARE]"}, slow: true, run: runVerify,
+		name: "verify", args: []string{"[SHARE]"}, slow: true, run: runVerify, reach: reachEach,
 		flags: append([]cli.Flag{
 			flagDeep.defineTrue("read the files of a replica, instead of only the records of its snapshots"),
 			flagCancel.define("cancel the running verification or repair"),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -54,7 +55,7 @@ func formatVersion(release string, settings []debug.BuildSetting) string {
 
 func versionCommand() command {
 	return leaf{
-		name: "version", local: true, run: runVersion,
+		name: "version", local: true, run: runVersion, reach: reachEach, isPublic: always,
 		flags: []cli.Flag{flagAll.define("ask every appliance for its version")},
 		help: commandDoc{
 			summary:  "Show the version",
@@ -63,10 +64,16 @@ func versionCommand() command {
 	}.command()
 }
 
-// runVersion contacts the daemon only for --all.
+// runVersion contacts the daemon only for --all and --on.
 func runVersion(s *session) error {
 	if s.has(flagAll) {
 		return s.versions()
+	}
+	if s.given(flagOn) {
+		req := control.ApplianceRequest{Appliance: cmp.Or(s.member, s.forwardedTo)}
+		return ask(s, control.RouteAppliance, req, func(a control.Appliance) []string {
+			return []string{fmt.Sprintf("btrmesh %s, protocol %d", a.Version, a.Protocol)}
+		})
 	}
 	v := control.Version{Version: buildVersion(), Go: runtime.Version(), Protocol: int64(wire.Protocol().Max)}
 	return s.printResult("version", v, fmt.Sprintf("btrmesh %s, %s, protocol %d", v.Version, v.Go, v.Protocol))

@@ -30,6 +30,8 @@ type Error struct {
 	Retries []Retry `json:"retries,omitempty"`
 	Input   Input   `json:"-"` // empty unless Code leaves it open
 
+	NotForwarded bool `json:"not_forwarded,omitempty"` // the request did not reach the appliance that it was meant for
+
 	added hint.List // the hints that the declaration of Code does not have
 }
 

@@ -21,7 +21,7 @@ const (
 	commandChannel   = "command"
 	webhookChannel   = "webhook"
 	mailChannel      = "mail"
-	heartbeatChannel = "heartbeat"
+	HeartbeatChannel = "heartbeat"
 )
 
 // channel is one destination for alerts.

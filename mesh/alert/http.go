@@ -32,7 +32,7 @@ func (c Config) heartbeats() []channel {
 	if c.Heartbeat == "" {
 		return nil
 	}
-	u, invalid := parseURL(heartbeatChannel, c.Heartbeat)
+	u, invalid := parseURL(HeartbeatChannel, c.Heartbeat)
 	send := func(ctx context.Context, _ Message) error {
 		reply, err := c.request(ctx, http.MethodGet, u, payload{})
 		if strings.TrimSpace(reply) == "OK (not found)" { // Healthchecks sends this with status 200
@@ -41,7 +41,7 @@ func (c Config) heartbeats() []channel {
 		return err
 	}
 	check := func() error { return invalid }
-	return []channel{{name: heartbeatChannel, kind: heartbeatChannel, check: check, send: send, destination: []string{c.Heartbeat}}}
+	return []channel{{name: HeartbeatChannel, kind: HeartbeatChannel, check: check, send: send, destination: []string{c.Heartbeat}}}
 }
 
 // payload is the content of an HTTP request.

@@ -24,7 +24,7 @@ const (
 // Kinds lists the kinds of channel that can be added without the configuration file. None of them starts a
 // program or reads a local file.
 func Kinds() []string {
-	return []string{"ntfy", mailChannel, "telegram", "gotify", "slack", "discord", "teams", webhookChannel, heartbeatChannel}
+	return []string{"ntfy", mailChannel, "telegram", "gotify", "slack", "discord", "teams", webhookChannel, HeartbeatChannel}
 }
 
 // NeedsPassword reports whether the address of a mail server names a user but no password.

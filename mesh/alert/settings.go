@@ -80,7 +80,7 @@ func configOf(c state.AlertChannel, ca string) Config {
 func (c *Config) urlOf(kind string) *string {
 	return map[string]*string{
 		"ntfy": &c.Ntfy, "gotify": &c.Gotify, "telegram": &c.Telegram, "slack": &c.Slack, "discord": &c.Discord, "teams": &c.Teams,
-		webhookChannel: &c.Webhook, heartbeatChannel: &c.Heartbeat,
+		webhookChannel: &c.Webhook, HeartbeatChannel: &c.Heartbeat,
 	}[kind]
 }
 

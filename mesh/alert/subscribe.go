@@ -38,7 +38,7 @@ func CheckReport(kind, period string) error {
 		return nil
 	case period != control.ReportDaily && period != control.ReportWeekly:
 		return problem.Usage("a report is daily, weekly or off.")
-	case kind == heartbeatChannel:
+	case kind == HeartbeatChannel:
 		return problem.Usage("a heartbeat carries no message, so it cannot get a report.")
 	}
 	return nil

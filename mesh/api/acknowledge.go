@@ -23,8 +23,8 @@ import (
 	"btrmesh/state"
 )
 
-// Acknowledge ends the local alarms of several shares: those about mass changes, or those about newer work.
-func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control.Acknowledged, error) {
+// acknowledgeLocal ends the local alarms of several shares: those about mass changes, or those about newer work.
+func (a *API) acknowledgeLocal(ctx context.Context, req control.Acknowledge) (control.Acknowledged, error) {
 	isWanted, err := a.alarmFilter(req)
 	if err != nil {
 		return control.Acknowledged{}, err
@@ -191,7 +191,7 @@ func (a *API) acceptAlarms(
 		}
 		if isOwnShare && c.CanAccept(a.Me) {
 			accepted = append(accepted, c)
-			shares = append(shares, cmp.Or(writer.ShareName, string(c.ID.Key)))
+			shares = append(shares, shareOfCopy(writer, c))
 		}
 	}
 	if len(accepted) > 0 && !dry.DryRun {

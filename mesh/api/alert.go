@@ -38,8 +38,7 @@ func (a *API) Alerts(context.Context, control.None) (control.Alerts, error) {
 	return control.Alerts{Channels: channels, Snoozes: snoozes}, nil
 }
 
-// AddAlertChannel adds a channel, which then receives the problems that still last.
-func (a *API) AddAlertChannel(_ context.Context, req control.AddAlertChannel) (control.AlertChannelChange, error) {
+func (a *API) addLocalChannel(req control.AddAlertChannel) (control.AlertChannelChange, error) {
 	added, isNew, err := a.teller().Add(req)
 	if err != nil {
 		return control.AlertChannelChange{}, err
@@ -54,8 +53,7 @@ func (a *API) AddAlertChannel(_ context.Context, req control.AddAlertChannel) (c
 	return control.AlertChannelChange{Channel: added, Plan: plan}, nil
 }
 
-// RemoveAlertChannel removes a channel that AddAlertChannel added.
-func (a *API) RemoveAlertChannel(_ context.Context, req control.RemoveAlertChannel) (control.AlertChannelChange, error) {
+func (a *API) removeLocalChannel(req control.RemoveAlertChannel) (control.AlertChannelChange, error) {
 	removed, err := a.teller().Remove(req)
 	if err != nil {
 		return control.AlertChannelChange{}, err
@@ -63,8 +61,7 @@ func (a *API) RemoveAlertChannel(_ context.Context, req control.RemoveAlertChann
 	return control.AlertChannelChange{Channel: removed, Plan: req.Would("remove the %s channel %s", removed.Kind, removed.Name)}, nil
 }
 
-// SnoozeAlerts starts or ends a snooze. It changes no warning and no verdict.
-func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (control.SnoozeChange, error) {
+func (a *API) snoozeLocalAlerts(ctx context.Context, req control.SnoozeAlerts) (control.SnoozeChange, error) {
 	switch {
 	case req.Appliance != "" && req.Share != "":
 		return control.SnoozeChange{}, problem.Usage("a snooze is for an appliance or for a share, not for both.")

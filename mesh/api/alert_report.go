@@ -13,8 +13,7 @@ import (
 	"btrmesh/mesh/text/say"
 )
 
-// SetAlertReport changes how often a channel gets a report.
-func (a *API) SetAlertReport(_ context.Context, req control.SetAlertReport) (control.AlertChannelChange, error) {
+func (a *API) setLocalReport(req control.SetAlertReport) (control.AlertChannelChange, error) {
 	channel, hasChanged, err := a.teller().SetReport(req)
 	switch {
 	case err != nil:

@@ -51,10 +51,18 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 		undo := a.svc.Failover.UndoFailover(source, shares)
 		return a.doShareWork(ctx, undo, kind, req.Dry, send, func(o *control.ShareOperation, _ revert.Changes) { o.Peer = source.Name })
 	}
-	work := a.svc.Failover.Takeover(failover.TakeoverRequest{
+	asked := failover.TakeoverRequest{
 		Source: source, Shares: shares, Back: kind == control.KindFailback, Accept: toleranceOf(req.Tolerance),
 		As: req.As, Replicas: chosen,
-	})
+	}
+	var handedOver []string
+	if asked.Back {
+		if handedOver, err = a.handOverFirst(ctx, asked, req.Dry, send); err != nil {
+			return err
+		}
+		asked.WillHandOver = len(handedOver) > 0
+	}
+	work := a.svc.Failover.Takeover(asked)
 	again := step.FailOver(source.Name, req.Shares...)
 	if kind == control.KindFailback {
 		again = step.FailBack(source.Name, req.Shares...)
@@ -65,6 +73,10 @@ func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, s
 		if o.Error != nil {
 			o.Error = suggestTolerance(o.Error, again.With("--as", req.As), req.Tolerance)
 			return
+		}
+		if asked.WillHandOver && req.DryRun {
+			o.Warnings = append(o.Warnings,
+				hint.Say("%s first makes %s read-only, and sends the last changes.", source.Name, strings.Join(handedOver, ", ")))
 		}
 		isUnprotected := func(c control.ShareChange) bool { return len(c.Targets) == 0 }
 		if kind == control.KindFailover && slices.ContainsFunc(o.Shares, isUnprotected) {

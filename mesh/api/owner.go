@@ -58,7 +58,12 @@ func (a *API) ClaimOwner(ctx context.Context, req control.ClaimOwner) (control.O
 	if err != nil {
 		return control.Owner{}, err
 	}
-	return a.ownerAfter(ctx, before, generated)
+	after, err := a.ownerAfter(ctx, before, generated)
+	if err != nil || req.Passphrase == "" {
+		return after, err
+	}
+	after.Replaced, err = a.succeedEverywhere(ctx, req.Passphrase)
+	return after, err
 }
 
 // ResetOwner gives this appliance a new passphrase, without the present one.
@@ -153,11 +158,4 @@ func (a *API) ChangePassphrase(ctx context.Context, _ control.None, send func(co
 		change.Others = append(change.Others, partOf(reply.Peer, control.None{}, reply.Err))
 	}
 	return send(change)
-}
-
-func partOf[T any](peer state.Peer, result T, err error) control.Part[T] {
-	if err != nil {
-		return control.Part[T]{Appliance: peer.Name, Error: problem.AsError(err)}
-	}
-	return control.Part[T]{Appliance: peer.Name, Result: &result}
 }

@@ -50,6 +50,11 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 				Hint(step.InviteSuccessor(lost.Name))
 		}
 	}
+	stored, err := a.Owner.Stored()
+	if err != nil {
+		return control.Invite{}, err
+	}
+	wasOwners := stored.Record.Endorses(lost.ID)
 	var claimed control.Owner
 	if req.Mine {
 		if claimed, err = a.claimForInvite(ctx, req); err != nil {
@@ -63,7 +68,7 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 	a.svc.Gateways.Refresh()
 	shown := a.showInvite(invite)
 	shown.Code = code
-	shown.Mine = req.Mine
+	shown.Mine = req.Mine || wasOwners
 	shown.Passphrase = claimed.Passphrase
 	return shown, nil
 }

@@ -19,15 +19,8 @@ import (
 	"btrmesh/state"
 )
 
-// ReplaceAppliance authorises the successor of a lost appliance.
-func (a *API) ReplaceAppliance(ctx context.Context, req control.ReplaceAppliance) (control.Replacement, error) {
-	var successor state.Peer
-	if req.Successor != "" {
-		var err error
-		if successor, err = a.resolvePeer(req.Successor); err != nil {
-			return control.Replacement{}, err
-		}
-	}
+// replaceLocally authorises the successor of a lost appliance. It may be zero.
+func (a *API) replaceLocally(ctx context.Context, req control.ReplaceAppliance, successor state.Peer) (control.Replacement, error) {
 	lost, err := a.findLost(ctx, req.Appliance, successor.ID)
 	if err != nil {
 		return control.Replacement{}, err

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
@@ -13,6 +14,7 @@ import (
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/tasks"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/warning"
@@ -21,11 +23,15 @@ import (
 )
 
 // Tasks lists the tasks of this appliance.
-func (a *API) Tasks(_ context.Context, req control.TasksRequest) ([]control.Task, error) {
+func (a *API) Tasks(ctx context.Context, req control.TasksRequest) ([]control.Task, error) {
+	if req.Archived && req.On != "" {
+		return nil, problem.BadFlags("--archived cannot be used with --on.")
+	}
 	if req.Archived {
 		return a.svc.View.ArchivedTasks()
 	}
-	all, err := a.svc.View.Tasks()
+	local := func(context.Context) ([]control.Task, error) { return a.svc.View.Tasks() }
+	all, err := overMesh(ctx, a, control.Where{On: req.On}, places.Tasks, local, func(*control.Task, string, time.Time) {})
 	return seq.Filter(all, func(t control.Task) bool {
 		return (!req.Enabled || t.Enabled) && (!req.Disabled || !t.Enabled) && (!req.Late || apiview.IsLate(t))
 	}), err

@@ -46,13 +46,14 @@ type JoinAnswer struct {
 	Via       certs.ID  `cbor:"-"` // the gateway that carried the pairing; zero if it was direct
 	Name      string    `cbor:"1,keyasint"`
 	Version   string    `cbor:"2,keyasint"`
-	Proof     bytes32   `cbor:"3,keyasint"`  // certs.ProofKey.Inviter
-	Time      time.Time `cbor:"5,keyasint"`  // the inviter's wall clock
-	Granted   []string  `cbor:"6,keyasint"`  // pools the joiner may write into, <= 64
-	Admission []byte    `cbor:"8,keyasint"`  // signed by the inviter, the joiner's consent missing; <= 1 KiB
-	Records   [][]byte  `cbor:"-"`           // all membership records; each <= 1 KiB, <= 4 MiB in total
-	Held      []bytes32 `cbor:"9,keyasint"`  // removals in Records that are not yet in effect, <= 256
-	Vouched   []bytes32 `cbor:"10,keyasint"` // removals among them that came from members, <= 256
+	Proof     bytes32   `cbor:"3,keyasint"`           // certs.ProofKey.Inviter
+	Time      time.Time `cbor:"5,keyasint"`           // the inviter's wall clock
+	Granted   []string  `cbor:"6,keyasint"`           // pools the joiner may write into, <= 64
+	Admission []byte    `cbor:"8,keyasint"`           // signed by the inviter, the joiner's consent missing; <= 1 KiB
+	Records   [][]byte  `cbor:"-"`                    // all membership records; each <= 1 KiB, <= 4 MiB in total
+	Held      []bytes32 `cbor:"9,keyasint"`           // removals in Records that are not yet in effect, <= 256
+	Vouched   []bytes32 `cbor:"10,keyasint"`          // removals among them that came from members, <= 256
+	Replaces  certs.ID  `cbor:"11,keyasint,omitzero"` // the lost appliance that the joiner succeeds
 }
 
 // Stored says that the joiner has made its new membership durable: joiner →

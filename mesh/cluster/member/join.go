@@ -82,6 +82,11 @@ func (r *Registry) enter(answer wire.JoinAnswer, addr string, grant state.Grant)
 		if err := r.remember(tx, inviter, grant); err != nil {
 			return err
 		}
+		if !answer.Replaces.IsZero() {
+			if err := tx.ChangeAppliance(func(me *state.Appliance) { me.Predecessor = answer.Replaces }); err != nil {
+				return err
+			}
+		}
 		if err := next.replace(r.me, append(answer.Records, record.Bytes()), rulings); err != nil {
 			return err
 		}

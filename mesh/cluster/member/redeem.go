@@ -129,7 +129,7 @@ func (r *Registry) answer(tx *state.Tx, inv state.Invite, q wire.JoinRequest) (w
 	now, me := r.Snapshot(), r.cfg.Describe()
 	answer := wire.JoinAnswer{
 		Name: me.Name, Version: me.Version, Time: r.cfg.Now(), Proof: inv.Key.Inviter(q.Exporter, r.me, q.Peer),
-		Admission: inv.Admission, Records: bytesOf(now.records.All()),
+		Admission: inv.Admission, Records: bytesOf(now.records.All()), Replaces: inv.Replaces,
 	}
 	for about, ruling := range now.rulings {
 		switch {

@@ -56,6 +56,9 @@ func (t *takingOver) awaitSource(ctx context.Context) (unsent []revert.Change, e
 	if err := t.fetchLastChanges(ctx); err != nil {
 		return nil, err
 	}
+	if t.dry && t.req.WillHandOver {
+		return t.previewAwaited(ctx)
+	}
 	if err := t.checkHandedOver(); err != nil {
 		return nil, err
 	}
@@ -73,6 +76,19 @@ func (t *takingOver) awaitSource(ctx context.Context) (unsent []revert.Change, e
 		return nil, t.awaitHandovers(ctx)
 	}
 	return t.previewAwaited(ctx)
+}
+
+// InUse returns the shares of a request that its source has yet to hand over. It returns none if the source does not answer.
+func (svc *Service) InUse(ctx context.Context, req TakeoverRequest) ([]string, error) {
+	asked := svc.Now()
+	svc.Inventory.Expire()
+	if _, err := svc.Inventory.Refresh(ctx, peers.AskTimeout); err != nil {
+		return nil, err
+	}
+	if svc.Inventory.ReportOf(req.Source.ID).At.Before(asked) {
+		return nil, nil
+	}
+	return namesOf(stillInUse(sendersOf(svc.treeWith(req.Source), svc.Me, req))), nil
 }
 
 // checkHandedOver looks for shares that are still in use on a reachable source. A failback refuses them, because

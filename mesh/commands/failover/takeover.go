@@ -39,6 +39,9 @@ type TakeoverRequest struct {
 	As     string   // the name of the live share, if Shares has one
 	Accept restore.Tolerance
 
+	// WillHandOver makes the dry run of a failback assume the handovers that the caller would have Source do first.
+	WillHandOver bool
+
 	// Replicas are the ones that the owner has chosen among the copies of Shares. They may be relayed.
 	Replicas []inventory.ReplicaID
 }

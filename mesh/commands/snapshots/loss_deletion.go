@@ -15,7 +15,8 @@ import (
 // Doomed selects the snapshots that a command deletes in one place.
 type Doomed struct {
 	Subject
-	Origins []btrfs.UUID // nil: all
+	Remote  *inventory.Copy // instead of Subject: a copy on another member
+	Origins []btrfs.UUID    // nil: all
 }
 
 // Deleting returns the account of a deletion. Call it before anything is deleted.
@@ -25,6 +26,10 @@ func (svc *Service) Deleting(ctx context.Context, doomed ...Doomed) (loss.Accoun
 		return loss.Account{}, err
 	}
 	for _, d := range doomed {
+		if d.Remote != nil {
+			s.dropCopy(ctx, *d.Remote, string(d.Remote.ID.Key), d.Origins)
+			continue
+		}
 		if d.Replica != nil {
 			s.dropCopy(ctx, svc.Inventory.Describe(*d.Replica, svc.Now()), d.Replica.ShareName(), d.Origins)
 			continue

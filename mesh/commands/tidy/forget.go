@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
@@ -23,8 +24,13 @@ import (
 
 // Forget stops copying a share of this appliance, and deletes its local snapshots and its copies on this appliance's disks and
 // vaults. If name is that of another appliance's share, it deletes the copies that are here. It never deletes a share.
-func (svc *Service) Forget(ctx context.Context, name string, dry bool) (Result, error) {
-	return svc.accounted(ctx, dry, func(dry bool) (Result, error) { return svc.forget(ctx, name, dry) })
+// The loss includes the copies on the following members, which the caller has them delete next.
+func (svc *Service) Forget(ctx context.Context, name string, following []certs.ID, dry bool) (Result, error) {
+	return svc.accounted(ctx, dry, func(dry bool) (Result, error) {
+		result, err := svc.forget(ctx, name, dry)
+		result.remote = seq.Filter(result.remote, func(c inventory.Copy) bool { return slices.Contains(following, c.ID.Holder) })
+		return result, err
+	})
 }
 
 func (svc *Service) forget(ctx context.Context, name string, dry bool) (Result, error) {
@@ -166,6 +172,7 @@ func (svc *Service) forgetOwn(
 		case !writes(c.Route()):
 		case c.ID.Holder != svc.Me:
 			result.noteElsewhere(c.ID.Holder)
+			result.remote = append(result.remote, c)
 		case c.Offline && c.Share == whole.Subvolume:
 			away := problem.Errorf(problem.CodePoolAbsent, "it cannot be reached; forget the share again when it is back.")
 			result.Items = append(result.Items, Item{Kind: Copy, Name: whole.Name, Pool: c.PoolName, Kept: away})

@@ -22,6 +22,9 @@ func (svc *Service) accounted(ctx context.Context, dry bool, job func(dry bool) 
 			doomed = append(doomed, snapshots.Doomed{Subject: snapshots.OfReplica(r)})
 		}
 	}
+	for _, c := range result.remote {
+		doomed = append(doomed, snapshots.Doomed{Remote: &c})
+	}
 	account, err := svc.Snapshots.Deleting(ctx, doomed...)
 	if err != nil {
 		return Result{}, err

@@ -87,6 +87,8 @@ type Result struct {
 	Items     []Item
 	Elsewhere []certs.ID // the members that have more to delete
 	Loss      loss.Account
+
+	remote []inventory.Copy // on other members, and part of Loss
 }
 
 func (r *Result) noteElsewhere(member certs.ID) {

@@ -63,6 +63,8 @@ type AlertChannelChange struct {
 	Channel   AlertChannel `json:"channel"`
 	Unchanged bool         `json:"unchanged,omitempty"` // a channel with these settings already exists
 	Plan      *Plan        `json:"plan,omitempty"`
+
+	Others []Part[AlertChannelChange] `json:"others,omitempty"`
 }
 
 // Snooze silences the alerts about one appliance or share, or all alerts if it names neither.
@@ -97,4 +99,6 @@ type SnoozeAlerts struct {
 type SnoozeChange struct {
 	Snoozes []Snooze `json:"snoozes"`
 	Plan    *Plan    `json:"plan,omitempty"`
+
+	Others []Part[SnoozeChange] `json:"others,omitempty"`
 }

@@ -17,7 +17,6 @@ import (
 	"syscall"
 	"time"
 
-	"btrmesh/certs"
 	"btrmesh/internal/problem"
 )
 
@@ -62,7 +61,7 @@ func (c *Client) On(appliance string) *Client {
 // AsOwner returns a client whose requests carry the owner's passphrase to the daemon, which does not pass it on.
 func (c *Client) AsOwner(passphrase string) *Client {
 	owners := *c
-	owners.passphrase = certs.NormalPassphrase(passphrase)
+	owners.passphrase = passphrase
 	return &owners
 }
 
@@ -142,7 +141,7 @@ func (c *Client) send(ctx context.Context, method, pattern string, req any) (io.
 		hr.Header.Set(applianceHeader, url.QueryEscape(c.appliance))
 	}
 	if c.passphrase != "" {
-		hr.Header.Set(passphraseHeader, c.passphrase)
+		hr.Header.Set(passphraseHeader, url.QueryEscape(c.passphrase))
 	}
 	resp, err := c.http.Do(hr)
 	if err != nil {

@@ -13,10 +13,10 @@ import (
 	"btrmesh/internal/problem"
 )
 
-// The headers with which a client acts as the owner.
+// The headers with which a client acts as the owner. Their values are escaped like those of a query.
 const (
 	passphraseHeader = "Btrmesh-Passphrase"
-	applianceHeader  = "Btrmesh-On"        // the name or ID of the appliance that shall answer, escaped like a query value
+	applianceHeader  = "Btrmesh-On"        // the name or ID of the appliance that shall answer
 	readOnlyHeader   = "Btrmesh-Read-Only" // between daemons: the local client has only Read
 )
 
@@ -66,7 +66,11 @@ func (s *Server) serveOwner(w http.ResponseWriter, r *http.Request) error {
 	if err := s.check(ctx, Read); err != nil {
 		return err
 	}
-	if passphrase := r.Header.Get(passphraseHeader); passphrase != "" {
+	passphrase, err := url.QueryUnescape(r.Header.Get(passphraseHeader))
+	if err != nil {
+		return problem.Usage("cannot read the header %s.", passphraseHeader)
+	}
+	if passphrase != "" {
 		unlocked, release, err := s.forwarder.Unlock(ctx, passphrase)
 		if err != nil {
 			return err

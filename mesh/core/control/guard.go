@@ -40,7 +40,7 @@ type Routine struct {
 }
 
 // Acknowledge ends the mass-change alarms that this appliance has raised, and its own warnings about those
-// that others have raised for its shares. It cannot end the alarms of another appliance.
+// that others have raised for its shares. Only with the owner's passphrase does it end the alarms of another appliance.
 type Acknowledge struct {
 	Shares []string `json:"shares,omitempty"` // with their nested subvolumes; none means all
 	From   string   `json:"from,omitempty"`   // only the shares of this appliance
@@ -65,4 +65,6 @@ type Acknowledged struct {
 	Parts []string `json:"parts,omitempty"` // those of Shares that are nested in another
 
 	Routines []Routine `json:"routines,omitempty"`
+
+	Others []Part[Acknowledged] `json:"others,omitempty"`
 }

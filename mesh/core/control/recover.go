@@ -25,6 +25,8 @@ type Replacement struct {
 	Tasks       []string `json:"tasks,omitempty"`  // that send to the successor instead
 	Sender      string   `json:"sender,omitempty"` // the appliance of those tasks
 	Plan        *Plan    `json:"plan,omitempty"`
+
+	Others []Part[Replacement] `json:"others,omitempty"`
 }
 
 // Recover selects the work of a recovery.

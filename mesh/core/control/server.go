@@ -68,7 +68,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := s.serveOwner(w, r); err != nil {
-		s.fail(&responder{w: w}, r, err)
+		e := *problem.AsError(err)
+		e.NotForwarded = true
+		s.fail(&responder{w: w}, r, &e)
 	}
 }
 

@@ -117,6 +117,8 @@ type TasksRequest struct {
 	Disabled bool `query:"disabled"`
 	Late     bool `query:"late"`
 	Archived bool `query:"archived"` // list the archived tasks instead of the others
+
+	On string `query:"on"` // list what that member shows of its tasks: no local-only or archived ones
 }
 
 // TaskRequest selects a task by name or unique prefix, for example to show, enable, hand over or take back.

@@ -54,6 +54,8 @@ type Tidied struct {
 	Plan      *Plan      `json:"plan,omitempty"`
 
 	History *HistoryChange `json:"history,omitempty"`
+
+	Others []Part[Tidied] `json:"others,omitempty"`
 }
 
 // ChangesAnything reports whether t stops or deletes something.
