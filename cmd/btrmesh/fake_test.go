@@ -52,6 +52,7 @@ func newFake(ctx context.Context, socket string, access control.Access) (*fake, 
 	registerAlerts(s)
 	registerSpace(s)
 	registerMoves(s)
+	registerOwner(s)
 	done := make(chan error, 1)
 	l, err := control.Listen(ctx, socket)
 	if err != nil {

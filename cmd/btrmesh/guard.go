@@ -59,7 +59,7 @@ func runAcknowledge(s *session) error {
 			for _, change := range other.Result.Changes {
 				lines = append(lines, each(s.acknowledged(change), func(line string) string { return line + " (" + other.Appliance + ")" })...)
 			}
-			lines = append(lines, each(other.Result.Undecided.Strings(), func(line string) string { return hint.Forward(line, other.Appliance) })...)
+			lines = append(lines, s.forwardedFrom(other.Appliance, other.Result.Undecided.Strings()...)...)
 		}
 		if len(done.Accepted) > 0 || len(done.Changes) > len(done.Shares) {
 			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Shares, ", ")+".")

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/urfave/cli/v2"
+
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
@@ -168,7 +170,16 @@ func (s *session) forwarded(line string) string {
 	if s.forwardedTo == "" {
 		return line
 	}
-	return hint.Forward(line, s.forwardedTo)
+	return s.forwardedFrom(s.forwardedTo, line)[0]
+}
+
+// forwardedFrom is like forwarded, for the lines of any appliance.
+func (s *session) forwardedFrom(appliance string, lines ...string) []string {
+	forwarding := hint.Forwarding{From: appliance, Commands: each(s.line.App.Commands, func(c *cli.Command) string { return c.Name })}
+	if o := s.ownership; o != nil {
+		forwarding.Members = slices.Concat([]string{o.Appliance}, o.Others, o.Foreign)
+	}
+	return each(lines, forwarding.Apply)
 }
 
 // withForwardedHints applies forwarded to an error. A hint that repeats the command gets --on from the command line.

@@ -33,7 +33,7 @@ func pairCommand() command {
 			help: commandDoc{
 				summary:  "Create an invite and wait until it is used",
 				details:  "Run the printed command on the other appliance. Each invite works once. The first --mine prints the owner's passphrase.",
-				examples: []string{"sudo btrmesh pair invite --mine", "sudo btrmesh pair invite --receive-into tank --quota 2T"},
+				examples: []string{"sudo btrmesh pair invite", "sudo btrmesh pair invite --mine", "sudo btrmesh pair invite --receive-into tank --quota 2T"},
 			},
 		},
 		leaf{

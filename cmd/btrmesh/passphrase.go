@@ -87,7 +87,7 @@ func (s *session) unlockForOthers(isRequired bool) error {
 		}
 	}
 	if !s.given(flagTimeout) {
-		s.client = s.client.WithTimeout(0) // each of the others has its own limit to answer a call
+		s.client = s.client.WithTimeout(0) // the daemon limits the wait for each of the others
 	}
 	return s.unlock()
 }

@@ -28,7 +28,8 @@ func statusCommand() leaf {
 			flagVerbose.define("print the tables of all shares, tasks, replicas and pools", "v"),
 			flagCheck.define("print warnings only; exit 10 when degraded, 11 when critical"),
 		},
-		run: func(s *session) error { return s.watchStatus(s.sharesOfNamedAppliance) },
+		run: func(s *session) error { return s.watchStatus(s.sharesOfNamedAppliance) }, reach: reachEach,
+		isPublic: func(s *session) bool { return s.arg(0) == "" && !s.has(flagCheck) },
 		help: commandDoc{
 			summary: "Show whether your shares are safe, or the copies of one share",
 			details: "It prints the verdict, one line per place and one entry per problem. With --verbose, " +
@@ -41,6 +42,7 @@ func statusCommand() leaf {
 func clusterCommand() command {
 	status := statusCommand()
 	status.run = func(s *session) error { return s.watchStatus(s.sharesOfMesh) }
+	status.reach = reachOne
 	status.help = commandDoc{
 		summary:  "Show every share of every member, with its copies",
 		details:  "It prints what status prints, and a table of all shares, including those that are not protected.",
@@ -54,7 +56,7 @@ type shareSelector func(control.Status) []control.Protection
 
 // sharesOfNamedAppliance selects no shares, unless the command names an appliance.
 func (s *session) sharesOfNamedAppliance(st control.Status) []control.Protection {
-	if s.arg(0) == "" {
+	if cmp.Or(s.arg(0), s.member) == "" {
 		return nil
 	}
 	return s.sharesOfMesh(st)

@@ -3,7 +3,6 @@ package main
 import (
 	"slices"
 
-	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
@@ -59,7 +58,7 @@ func (s *session) tidyingLines(t control.Tidied, success string) []string {
 	lines := s.withLosses(t.History, slices.Concat([]string{success}, factLines(say.Tidying(t)))...)
 	for _, other := range t.Others {
 		if other.Result != nil && len(other.Result.Deleted)+len(other.Result.Kept) > 0 {
-			theirs := each(factLines(say.Tidying(*other.Result)), func(line string) string { return hint.Forward(line, other.Appliance) })
+			theirs := s.forwardedFrom(other.Appliance, factLines(say.Tidying(*other.Result))...)
 			lines = slices.Concat(lines, []string{"On " + other.Appliance + ":"}, theirs)
 		}
 	}

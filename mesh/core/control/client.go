@@ -42,9 +42,12 @@ func NewClient(socket string, timeout time.Duration) *Client {
 	return &Client{socket: socket, timeout: timeout, http: withoutRedirects(transport)}
 }
 
-// NewRemoteClient returns a client for a daemon that calls another appliance. It has no timeout.
+// remoteTimeout keeps an appliance that hangs from blocking a job on the others. Deleting many snapshots can take minutes.
+const remoteTimeout = 5 * time.Minute
+
+// NewRemoteClient returns a client for a daemon that calls another appliance.
 func NewRemoteClient(appliance string, way http.RoundTripper) *Client {
-	return &Client{appliance: appliance, http: withoutRedirects(way)}
+	return &Client{appliance: appliance, timeout: remoteTimeout, http: withoutRedirects(way)}
 }
 
 func withoutRedirects(way http.RoundTripper) *http.Client {

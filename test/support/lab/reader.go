@@ -61,6 +61,7 @@ type Reader struct {
 	Key     string    // the recovery key that was printed last
 	invite  string    // the code that was printed last
 	values  []example // the latest first
+	env     []string  // added to that of each command
 }
 
 // example pairs a value in the manual with the one that stands for it in the test.
@@ -133,12 +134,26 @@ func (r *Reader) Follow(page, heading string) {
 			r.T.Errorf("%s: %s did not print %q", page, step.Command, passage)
 		}
 		r.invite = cmp.Or(InviteCode.FindString(printed), r.invite)
+		if match := shownPassphrase.FindStringSubmatch(printed); match != nil { // the owner types it when asked
+			r.keepPassphrase(match[1])
+		}
 		if key := RecoveryKey.FindString(printed); key != "" { // the owner types it back
 			r.Key = key
 			r.confirmVault(a, sheetTitle.FindStringSubmatch(printed)[1])
 		}
 		r.Reconcile()
 	}
+}
+
+var shownPassphrase = regexp.MustCompile(`The owner's passphrase:\s+([a-z -]+)`)
+
+func (r *Reader) keepPassphrase(passphrase string) {
+	r.T.Helper()
+	path := filepath.Join(r.A.Dir, "passphrase")
+	if err := os.WriteFile(path, []byte(passphrase), 0o600); err != nil {
+		r.T.Fatal(err)
+	}
+	r.env = []string{"BTRMESH_PASSPHRASE_FILE=" + path}
 }
 
 var sheetTitle = regexp.MustCompile(`RECOVERY SHEET for vault (\S+)`)
@@ -193,6 +208,7 @@ func (r *Reader) enter(a *Appliance, line string) (string, error) {
 	}
 	cmd := exec.Command("bash", "-c", prelude+strings.NewReplacer(toActual...).Replace(line), Program(r.T))
 	cmd.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.Socket(), "TERM=xterm", "LC_ALL=C.UTF-8", "COLUMNS=")
+	cmd.Env = append(cmd.Env, r.env...)
 	cmd.Dir = a.Dir
 	cmd.Stdin = strings.NewReader(r.Key + "\n")
 	cmd.Stdout, cmd.Stderr = terminal.TTY, terminal.TTY
