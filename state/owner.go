@@ -1,6 +1,10 @@
 package state
 
-import "btrmesh/certs"
+import (
+	"slices"
+
+	"btrmesh/certs"
+)
 
 // Owner records that a local administrator has given this appliance to an owner. The zero value means none.
 // It has no secret.
@@ -12,4 +16,9 @@ type Owner struct {
 	Welcomed []certs.ID `cbor:"3,keyasint,omitzero"`
 	// Left lists the endorsed appliances that have since shown another owner, or none.
 	Left []certs.ID `cbor:"4,keyasint,omitzero"`
+}
+
+// Has reports whether a member is one of the owner's appliances.
+func (o Owner) Has(member certs.ID) bool {
+	return o.Record.Endorses(member) && !slices.Contains(o.Left, member)
 }

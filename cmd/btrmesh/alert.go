@@ -224,6 +224,9 @@ func runAlertSnooze(s *session) error {
 	req.End = seconds == 0
 	return ask(s, control.RouteAlertSnooze, req, func(c control.SnoozeChange) []string {
 		if len(c.Snoozes) == 0 {
+			if len(c.Others) > 0 {
+				return []string{"No such snooze is active on this appliance."}
+			}
 			return []string{"No such snooze is active."}
 		}
 		return each(c.Snoozes, func(snooze control.Snooze) string {

@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // allAppliances is the value of --on that repeats a command for each appliance.
@@ -72,11 +73,12 @@ func (l leaf) runOn(s *session, appliance string) error {
 		return l.runOnce(s)
 	}
 	isRemote := !strings.EqualFold(appliance, owner.Appliance)
-	if isRemote && slices.Contains(owner.Foreign, appliance) && owner.Owned && !s.hasPassphrase() {
-		return problem.Errorf(problem.CodeNotOwned, "%s is not one of your appliances.", appliance).
-			Hint(hint.OwnerClaim.On(appliance).Intro("if it is yours,"))
+	if isRemote {
+		if err := s.checkOwned(owner, appliance); err != nil {
+			return err
+		}
 	}
-	if isRemote && owner.Owned {
+	if isRemote {
 		if err := s.unlock(); err != nil {
 			return err
 		}
@@ -94,6 +96,28 @@ func (l leaf) runOn(s *session, appliance string) error {
 		s.forwardedTo = ""
 	}()
 	return s.withForwardedHints(l.runOnce(s))
+}
+
+// checkOwned fails, before the passphrase is typed, for a name that is not one of the owner's other appliances.
+func (s *session) checkOwned(owner control.Owner, given string) error {
+	isGiven := func(name string) bool { return strings.EqualFold(name, given) }
+	var e *problem.Error
+	switch {
+	case !owner.Owned:
+		e = problem.Fail(problem.CodeNotOwned, "here", owner.Appliance)
+	case slices.ContainsFunc(owner.Others, isGiven):
+		return nil
+	case slices.ContainsFunc(owner.Foreign, isGiven):
+		e = problem.Errorf(problem.CodeNotOwned, "%s is not one of your appliances.", given).
+			Hint(hint.OwnerClaim.On(given).Intro("if it is yours,"))
+	default: // an ID, or a mistake
+		_, err := control.Call(s.ctx, s.client, control.RouteAppliance, control.ApplianceRequest{Appliance: given})
+		return err
+	}
+	if s.line.Command.Name == "status" {
+		e = e.Hint(hint.Status.For(given).Intro("to see what every member may"))
+	}
+	return e
 }
 
 // runOnEach repeats a command for this appliance and the owner's other ones, or for all members if they may read its result.
@@ -115,7 +139,7 @@ func (l leaf) runOnEach(s *session) error {
 		}
 	}
 	var failed []string
-	var exit int
+	var exit, idle int
 	for _, name := range names {
 		if err := s.heading(name); err != nil {
 			return err
@@ -128,6 +152,13 @@ func (l leaf) runOnEach(s *session) error {
 		}
 		if s.ctx.Err() != nil {
 			return err
+		}
+		if hasNothingToDo(err) && idle < len(names)-1 {
+			idle++
+			if err := s.note(say.Capital(err.Error())); err != nil {
+				return err
+			}
+			continue
 		}
 		exit = max(exit, report(err, lineOf(s.line), s.err.w))
 		if _, isVerdict := errors.AsType[exitError](err); !isVerdict {
@@ -143,6 +174,14 @@ func (l leaf) runOnEach(s *session) error {
 		return nil
 	}
 	return exitError(exit)
+}
+
+// hasNothingToDo reports whether an appliance lacks the subject of a command, as one that only receives copies does.
+// Under --on all, that is an error only if it is so everywhere.
+func hasNothingToDo(err error) bool {
+	e, isExplained := errors.AsType[*problem.Error](err)
+	idleCodes := []string{problem.CodeShareNotFound, problem.CodeTaskNotFound, problem.CodeReplicaNotFound, problem.CodeTaskDisabled}
+	return isExplained && slices.Contains(idleCodes, e.Code)
 }
 
 // heading separates the output of the appliances. Each JSON object names its own.
@@ -167,10 +206,21 @@ func (s *session) owner() (control.Owner, error) {
 
 // forwarded returns a line of output with commands that are safe to paste on this appliance.
 func (s *session) forwarded(line string) string {
-	if s.forwardedTo == "" {
+	if s.forwardedTo == "" || slices.Contains(s.sheet, line) {
 		return line
 	}
 	return s.forwardedFrom(s.forwardedTo, line)[0]
+}
+
+// show prints a report that may contain hints.
+func (s *session) show(report string) error {
+	return s.print(strings.Join(each(strings.Split(report, "\n"), s.forwarded), "\n"))
+}
+
+// vaultSheet returns the lines of a recovery sheet. They never get --on, because they are for the day when its appliance is gone.
+func (s *session) vaultSheet(sheet control.VaultSheet, keyFile string) []string {
+	s.sheet = say.VaultSheet(sheet, keyFile)
+	return s.sheet
 }
 
 // forwardedFrom is like forwarded, for the lines of any appliance.

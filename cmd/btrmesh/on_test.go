@@ -61,6 +61,16 @@ func ownedServer(name string) *control.Server {
 	control.Handle(s, control.RouteTaskEnable, func(context.Context, control.TaskRequest) (control.TaskChange, error) {
 		return control.TaskChange{}, problem.Errorf(problem.CodeShareNotFound, "no such share.").Hint(hint.ShareList)
 	})
+	control.Handle(s, control.RouteStatus, func(context.Context, control.StatusRequest) (control.Status, error) {
+		late := control.Cause{Level: control.Degraded, Text: "late", Hints: hint.List{hint.Sync}}
+		return control.Status{Causes: []control.Cause{late}}, nil
+	})
+	control.Handle(s, control.RouteVaultSheet, func(context.Context, control.VaultRequest) (control.VaultSheet, error) {
+		return control.VaultSheet{Location: "/mnt/usb/vault"}, nil
+	})
+	control.Handle(s, control.RoutePolicies, func(context.Context, control.None) ([]control.Policy, error) {
+		return nil, problem.Errorf(problem.CodeShareNotFound, "no share of %s.", name)
+	})
 	control.Handle(s, control.RouteTasks, func(_ context.Context, req control.TasksRequest) ([]control.Task, error) {
 		return []control.Task{{Name: "asked-" + name + "-about-" + req.On}}, nil
 	})
@@ -98,7 +108,11 @@ func TestOn(t *testing.T) {
 		{"alert test --on nas-b" + asOwner, 0, []string{"channel of nas-b"}},
 		{"--on nas-a alert test", 0, []string{"channel of nas-a"}},
 		{"alert test --on nas-b", problem.ExitNotAllowed, []string{"alert test --on nas-b", "--passphrase-file FILE"}},
-		{"alert test --on nas-b --passphrase-file WRONG", problem.ExitNotAllowed, []string{"hint: if you have lost it: sudo btrmesh owner reset"}},
+		{"alert test --on nas-b --passphrase-file WRONG", problem.ExitNotAllowed, []string{"lost it: sudo btrmesh owner reset"}},
+		{"status --on nas-b" + asOwner, 0, []string{"sudo btrmesh --on nas-b sync"}},
+		{"status --on nas-d", problem.ExitNotAllowed, []string{"btrmesh status nas-d"}},
+		{"vault sheet usb --on nas-b" + asOwner, 0, []string{"sudo btrmesh replica list --from"}},
+		{"policy list --on all" + asOwner, problem.ExitUnreachable, []string{"No share of nas-b.", "Not done on nas-c."}},
 		{"alert test --on nas-d", problem.ExitNotAllowed, []string{"nas-d is not one of your appliances"}},
 		{"alert test --on all" + asOwner, problem.ExitUnreachable, []string{"channel of nas-a", "channel of nas-b", "Not done on nas-c."}},
 		{"alert test --on nas-c" + asOwner, problem.ExitUnreachable, []string{"hint: btrmesh status nas-c"}},

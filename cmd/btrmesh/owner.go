@@ -157,7 +157,10 @@ func runOwnerRelease(s *session) error {
 		return err
 	}
 	return ask(s, control.RouteOwnerRelease, control.None{}, func(o control.Owner) []string {
-		return []string{"✓ " + o.Appliance + " has no owner. Its grants, its trust and all copies stay."}
+		return []string{
+			"✓ " + o.Appliance + " has no owner. It stays a member, and the others go on copying to it.",
+			"  " + hint.ApplianceDrain.For(o.Appliance).ForOthers().Intro("to give it away, first run on each source").String(),
+		}
 	})
 }
 
@@ -181,22 +184,33 @@ func runOwnerChange(s *session) error {
 	if err := s.unlock(); err != nil {
 		return err
 	}
-	return control.Follow(s.ctx, s.client, control.RoutePassphraseChange, control.None{}, func(a control.Answer[control.PassphraseChange]) error {
+	var last control.PassphraseChange
+	show := func(a control.Answer[control.PassphraseChange]) error {
+		last = a.Value
 		switch {
 		case s.json:
 			return s.raw(a.Raw)
-		case !a.Value.Done:
-			return s.block(passphraseLines(a.Value.Passphrase)...)
+		case !last.Done:
+			return s.block(passphraseLines(last.Passphrase)...)
 		}
-		changed := []string{a.Appliance}
-		var waiting []string
-		for _, other := range a.Value.Others {
-			if other.Error == nil {
-				changed = append(changed, other.Appliance)
-				continue
-			}
-			waiting = append(waiting, "  "+other.Appliance+" keeps the former one until it meets one of them: "+other.Error.Error())
+		return s.block(changedLines(a.Appliance, last.Others)...)
+	}
+	err = control.Follow(s.ctx, s.client, control.RoutePassphraseChange, control.None{}, show)
+	if err != nil && last.Passphrase != "" {
+		return problem.AsError(err).Fact("the new passphrase may apply already, so keep both")
+	}
+	return err
+}
+
+func changedLines(here string, others []control.Part[control.None]) []string {
+	changed := []string{here}
+	var waiting []string
+	for _, other := range others {
+		if other.Error == nil {
+			changed = append(changed, other.Appliance)
+			continue
 		}
-		return s.block(append([]string{"✓ Changed the passphrase on " + enumerate(changed, "and") + "."}, waiting...)...)
-	})
+		waiting = append(waiting, "  "+other.Appliance+" keeps the former one until it meets one of them: "+other.Error.Error())
+	}
+	return append([]string{"✓ Changed the passphrase on " + enumerate(changed, "and") + "."}, waiting...)
 }

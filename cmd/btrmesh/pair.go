@@ -11,7 +11,6 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
-	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
@@ -31,9 +30,11 @@ func pairCommand() command {
 				flagTTL.define("expire the invite after `DURATION` (default: 15m)"),
 				flagNoWait.define("exit after printing the invite")),
 			help: commandDoc{
-				summary:  "Create an invite and wait until it is used",
-				details:  "Run the printed command on the other appliance. Each invite works once. The first --mine prints the owner's passphrase.",
-				examples: []string{"sudo btrmesh pair invite", "sudo btrmesh pair invite --mine", "sudo btrmesh pair invite --receive-into tank --quota 2T"},
+				summary: "Create an invite and wait until it is used",
+				details: "Run the printed command on the other appliance. Each invite works once. The first --mine prints the owner's passphrase.",
+				examples: []string{
+					"sudo btrmesh pair invite", "sudo btrmesh pair invite --mine", "sudo btrmesh pair invite --receive-into tank --quota 2T",
+				},
 			},
 		},
 		leaf{
@@ -244,7 +245,7 @@ func joinedLines(j control.Joined) []string {
 			quantity.Count(int64(len(j.Appliances)), "appliance") + ": " + strings.Join(j.Appliances, ", ") + ".",
 	}
 	if j.Owner != nil {
-		return slices.Concat(lines, ownerDetails(*j.Owner), each(say.Others(j.Owner.Replaced), func(t phrase.Text) string { return "  " + t.String() }))
+		return slices.Concat(lines, ownerDetails(*j.Owner), othersLines(j.Owner.Replaced))
 	}
 	mine := "  " + j.Inviter + " has not granted " + j.Self + " access to any pool."
 	if j.MayWriteInto != "" {

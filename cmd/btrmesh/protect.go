@@ -93,7 +93,7 @@ func (s *session) showSheets(vaults []control.VaultChange) error {
 			continue
 		}
 		warnings := indentedWarnings(phrase.Strings(v.Warnings))
-		if err := s.block(slices.Concat(warnings, []string{""}, say.VaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
+		if err := s.block(slices.Concat(warnings, []string{""}, s.vaultSheet(*v.Sheet, ""), []string{""})...); err != nil {
 			return err
 		}
 		if err := s.offerConfirmation(v.Vault.Name, hint.Status.Intro("To see when the disk can be unplugged").String()); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"btrmesh/internal/phrase"
@@ -38,7 +39,10 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 	if p != nil {
 		text = append(s.planLines(*p), phrase.Strings(s.RestorePlanWithGaps(restore))...)
 	} else {
-		text = append(lines(a.Value), each(say.Others(others), func(line phrase.Text) string { return "  " + line.String() })...)
+		if a.DryRun { // it has done nothing anywhere
+			others = slices.DeleteFunc(others, func(p control.Part[control.None]) bool { return p.Error == nil })
+		}
+		text = append(lines(a.Value), othersLines(others)...)
 	}
 	if s.json {
 		err = s.raw(a.Raw)
@@ -49,6 +53,10 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 		return p.Refused
 	}
 	return cmp.Or(err, control.Unfinished(others))
+}
+
+func othersLines[T any](parts []control.Part[T]) []string {
+	return each(say.Others(parts), func(line phrase.Text) string { return "  " + line.String() })
 }
 
 // partsOf extracts what any request has done on the owner's other appliances.
@@ -169,6 +177,9 @@ func (s *session) list(h control.Head, raw []byte, t *table, none string, notes 
 	}
 	beside = append(beside, notes...)
 	if len(t.rows) == 0 && len(h.Silent) == 0 { // an unreachable appliance may have rows
+		if s.member != "" {
+			none = s.forwardedFrom(s.member, none)[0]
+		}
 		beside = append(beside, none)
 	}
 	switch err := s.note(beside...); {

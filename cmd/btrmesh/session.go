@@ -46,6 +46,7 @@ type session struct {
 
 	member      string         // whose public facts a command lists; empty for this appliance
 	forwardedTo string         // the other appliance that answers the requests, if any
+	sheet       []string       // see vaultSheet
 	passphrase  string         // once it has been read
 	ownership   *control.Owner // see owner
 }

@@ -102,7 +102,7 @@ func (s *session) showPlaces(places []control.PoolSpace) error {
 		if i > 0 {
 			text = "\n" + text
 		}
-		if err := s.print(text); err != nil {
+		if err := s.show(text); err != nil {
 			return err
 		}
 	}
@@ -132,7 +132,7 @@ func (s *session) summarisePlaces(places []control.PoolSpace) error {
 			text.WriteString(plain("  " + largest))
 		}
 	}
-	return s.print(text.String() + plain("", fmt.Sprintf("For one share: %s. For one vault: %s",
+	return s.show(text.String() + plain("", fmt.Sprintf("For one share: %s. For one vault: %s",
 		hint.Space.ForBlank("SHARE"), hint.Space.AsRoot().WithBlank("--vault", "NAME"))))
 }
 

@@ -18,7 +18,7 @@ func (s *session) showVault(vault string) error {
 	if s.json || !s.out.terminal {
 		return s.list(a.Head, a.Raw, s.vaultUses(a.Value), "It has no copies.")
 	}
-	return s.print(s.vaultSpace(a.Value))
+	return s.show(s.vaultSpace(a.Value))
 }
 
 // vaultSpace formats a vault for a terminal.

@@ -29,7 +29,6 @@ func statusCommand() leaf {
 			flagCheck.define("print warnings only; exit 10 when degraded, 11 when critical"),
 		},
 		run: func(s *session) error { return s.watchStatus(s.sharesOfNamedAppliance) }, reach: reachEach,
-		isPublic: func(s *session) bool { return s.arg(0) == "" && !s.has(flagCheck) },
 		help: commandDoc{
 			summary: "Show whether your shares are safe, or the copies of one share",
 			details: "It prints the verdict, one line per place and one entry per problem. With --verbose, " +
@@ -56,7 +55,7 @@ type shareSelector func(control.Status) []control.Protection
 
 // sharesOfNamedAppliance selects no shares, unless the command names an appliance.
 func (s *session) sharesOfNamedAppliance(st control.Status) []control.Protection {
-	if cmp.Or(s.arg(0), s.member) == "" {
+	if s.arg(0) == "" {
 		return nil
 	}
 	return s.sharesOfMesh(st)
@@ -102,7 +101,7 @@ func (s *session) watchStatus(listed shareSelector) error {
 
 // status prints the overview once. With --check it prints only warnings, and the worst one sets the exit code.
 func (s *session) status(listed shareSelector) error {
-	a, err := call(s, control.RouteStatus, control.StatusRequest{Appliance: cmp.Or(s.arg(0), s.member)})
+	a, err := call(s, control.RouteStatus, control.StatusRequest{Appliance: s.arg(0)})
 	switch {
 	case err != nil:
 		return err
@@ -112,11 +111,11 @@ func (s *session) status(listed shareSelector) error {
 		err = s.block(warningLines(a.Value.Warnings, "")...)
 	case len(a.Value.Shares) > 0 && !s.has(flagVerbose):
 		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time).String() })
-		err = cmp.Or(s.print(s.shareSummary(a.Value)), s.note(gaps...))
+		err = cmp.Or(s.show(s.shareSummary(a.Value)), s.note(gaps...))
 	case !s.has(flagVerbose):
 		err = s.printSummary(a.Value, listed(a.Value), a.Silent)
 	default:
-		err = s.print(s.overview(a.Value, a.Silent))
+		err = s.show(s.overview(a.Value, a.Silent))
 	}
 	if code := a.Value.Exit(); err == nil && s.has(flagCheck) && code != problem.ExitOK {
 		return exitError(code)
@@ -126,7 +125,7 @@ func (s *session) status(listed shareSelector) error {
 
 // printSummary prints the short status. A table of shares may lack those of a silent member, so it comes with the gaps.
 func (s *session) printSummary(st control.Status, shares []control.Protection, silent []problem.Silence) error {
-	if err := s.print(s.summary(st, shares)); err != nil || len(shares) == 0 {
+	if err := s.show(s.summary(st, shares)); err != nil || len(shares) == 0 {
 		return err
 	}
 	return s.note(each(silent, func(one problem.Silence) string { return say.Silence(one, s.now).String() })...)

@@ -192,7 +192,7 @@ func (s *session) addedVaultLines(c control.VaultChange) []string {
 	}
 	lines := slices.Concat([]string{headline}, indentedWarnings(phrase.Strings(c.Warnings)))
 	if c.Sheet != nil {
-		lines = slices.Concat(lines, []string{""}, say.VaultSheet(*c.Sheet, s.text(flagKeyFile)), []string{""})
+		lines = slices.Concat(lines, []string{""}, s.vaultSheet(*c.Sheet, s.text(flagKeyFile)), []string{""})
 	}
 	return lines
 }
@@ -279,7 +279,7 @@ func runVaultList(s *session) error {
 
 func runVaultSheet(s *session) error {
 	return ask(s, control.RouteVaultSheet, control.VaultRequest{Vault: s.arg(0)}, func(sheet control.VaultSheet) []string {
-		return say.VaultSheet(sheet, "")
+		return s.vaultSheet(sheet, "")
 	})
 }
 

@@ -24,7 +24,7 @@ func runVaultRekey(s *session) error {
 		case c.Vault.Confirmed:
 			headline = "✓ Replaced the key of vault " + c.Vault.Name + "."
 		}
-		sheet := say.VaultSheet(*c.Sheet, s.text(flagKeyFile))
+		sheet := s.vaultSheet(*c.Sheet, s.text(flagKeyFile))
 		return slices.Concat([]string{headline}, indentedWarnings(phrase.Strings(c.Warnings)), []string{""}, sheet, []string{""})
 	})
 	if err != nil || s.dry.DryRun || s.json || key != "" {

@@ -10,6 +10,8 @@ var fromB = Forwarding{
 func TestForwarding_AddsTheAppliance(t *testing.T) {
 	for line, want := range map[string]string{
 		"to undo it: sudo btrmesh rollback photos --undo": "to undo it: sudo btrmesh --on nas-b rollback photos --undo",
+		"  fix: sudo timedatectl set-ntp true":            "  fix: on nas-b: sudo timedatectl set-ntp true",
+		"fix: btrmesh status | sudo tee file":             "fix: on nas-b: btrmesh status | sudo tee file",
 		"to keep it on usb: btrmesh status":               "to keep it on usb: btrmesh --on nas-b status",
 		"btrmesh status":                                  "btrmesh --on nas-b status",
 		"  sudo btrmesh sync && btrmesh status":           "  sudo btrmesh --on nas-b sync && btrmesh --on nas-b status",
@@ -30,7 +32,7 @@ func TestForwarding_LeavesOtherText(t *testing.T) {
 		"next: sudo btrmesh protect --on all",
 		"btrmesh 2.0.0, protocol 3",
 		"a file called btrmesh status",
-		"hint: sudo systemctl restart btrmesh",
+		"hint: on nas-c: sudo systemctl restart btrmesh",
 		"hint: btrmesh cannot copy this share",
 	} {
 		if got := fromB.Apply(line); got != line {

@@ -44,7 +44,7 @@ func (a *API) handOverFirst(
 	})
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, problem.AsError(err).Fact("repeat the command to complete the failback")
 	case last.Error != nil:
 		refusal := problem.Errorf(last.Error.Code, "%s cannot hand over: %s", req.Source.Name, last.Error.Msg)
 		refusal.Facts = last.Error.Facts

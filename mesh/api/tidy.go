@@ -80,7 +80,7 @@ var leftoverKinds = map[tidy.Kind]control.LeftoverKind{
 }
 
 // describeTidying converts a result. plan is nil unless it is that of a dry run. elsewhere is the command for the
-// members that have not done their part.
+// members that were not asked to do their part.
 func (a *API) describeTidying(
 	result tidy.Result, plan *control.Plan, elsewhere hint.Hint, parts []control.Part[control.Tidied],
 ) control.Tidied {
@@ -105,7 +105,9 @@ func (a *API) describeTidying(
 	}
 	var next hint.List
 	for _, member := range result.Elsewhere {
-		if name := a.Peers.NameOf(member); !isDoneOn(parts, name) {
+		name := a.Peers.NameOf(member)
+		wasAsked := func(p control.Part[control.Tidied]) bool { return p.Appliance == name && !p.IsSkipped() }
+		if !slices.ContainsFunc(parts, wasAsked) {
 			next = append(next, elsewhere.On(name).Intro("next,"))
 		}
 	}

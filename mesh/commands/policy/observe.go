@@ -136,7 +136,7 @@ func (svc *Service) observeMembers(r records) *observation {
 		stored := r.peer(m.ID)
 		h := placement.Holder{
 			ID: m.ID, Online: seen.Online || svc.Peers.Connected(m.ID), Draining: stored.Draining, Trust: trust[m.ID],
-			NamedByRecovery: stored.NamedByRecovery, Successor: stored.Successor,
+			NamedByRecovery: stored.NamedByRecovery, Successor: stored.Successor, IsOwn: r.owner.Has(m.ID),
 			LastSeen: cmp.Or(stored.LastSeen, wallclock.FromMonotonic(svc.Started, o.Now)),
 		}
 		if !seen.Seen.IsZero() {

@@ -89,6 +89,7 @@ type records struct {
 	policies []state.Policy
 	tasks    []state.Task
 	peers    []state.Peer
+	owner    state.Owner
 	places   map[state.PolicyTarget]task.Layer // those with settings of their own
 
 	exceptions   map[string][]Exception // by policy, for the tasks that are added
@@ -119,7 +120,14 @@ func readRecords(tx *state.Tx) (records, error) {
 	if err != nil {
 		return records{}, fmt.Errorf("read places: %w", err)
 	}
-	r := records{policies: policies, asRead: slices.Clone(policies), tasks: all, peers: known, places: map[state.PolicyTarget]task.Layer{}}
+	me, err := tx.Appliance()
+	if err != nil {
+		return records{}, fmt.Errorf("read appliance: %w", err)
+	}
+	r := records{
+		policies: policies, asRead: slices.Clone(policies), tasks: all, peers: known, owner: me.Owner,
+		places: map[state.PolicyTarget]task.Layer{},
+	}
 	for _, p := range places {
 		r.places[p.ID] = p.Settings
 	}

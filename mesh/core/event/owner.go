@@ -14,5 +14,6 @@ func OwnerRequestSent(peer, request string) Event {
 
 // OwnerRequestReceived returns an owner.request_received event.
 func OwnerRequestReceived(peer, request string) Event {
-	return newEvent(slog.LevelInfo, "owner.request_received", "the owner sent a change from another appliance", "peer", peer, "request", request)
+	return newEvent(slog.LevelInfo, "owner.request_received", "the owner sent a change from another appliance",
+		"peer", peer, "request", request)
 }

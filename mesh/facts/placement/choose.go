@@ -28,18 +28,22 @@ func (c candidate) isBetterThan(other candidate) bool {
 		return c.hasSnapshot
 	case c.fitsSet != other.fitsSet:
 		return c.fitsSet
+	case c.holder.IsOwn != other.holder.IsOwn:
+		return c.holder.IsOwn
 	case c.newSite != other.newSite:
 		return c.newSite
 	}
 	return c.room > other.room
 }
 
-func (c candidate) reason() Reason {
+func (c candidate) reason(hasForeignRival bool) Reason {
 	switch {
 	case c.hasParent:
 		return HoldsParent
 	case c.hasSnapshot:
 		return HasSnapshot
+	case c.holder.IsOwn && hasForeignRival:
+		return SameOwner
 	case c.newSite:
 		return NewSite
 	}
@@ -75,6 +79,7 @@ func (r *reconciler) bestPool(g *Goal, h *Holder, only string) (best candidate, 
 func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	var best candidate
 	var choices int
+	var hasForeignChoice bool
 	var undecided, withdrawn, unable, drained *Holder
 	existing := r.tasks[g.Share.UUID]
 	successor, onlySuccessor := r.successorFor(g.Share.UUID, r.holders[replaced.Target])
@@ -96,6 +101,7 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 			undecided = h
 		default:
 			choices++
+			hasForeignChoice = hasForeignChoice || !h.IsOwn
 			if best.holder == nil || c.isBetterThan(best) {
 				best = c
 			}
@@ -107,7 +113,7 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	case choices == 1:
 		r.add(g, best, replaced, OnlyChoice)
 	case choices > 1:
-		r.add(g, best, replaced, best.reason())
+		r.add(g, best, replaced, best.reason(hasForeignChoice))
 	case undecided != nil:
 		g.Shortage = Shortage{Cause: Untrusted, Holder: undecided.ID}
 	case unable != nil:

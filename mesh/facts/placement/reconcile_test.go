@@ -83,6 +83,7 @@ func TestReconcile_Cases(t *testing.T) {
 	}{
 		{"free space", "a b", "a:3 b:2", func(*mesh) {}},
 		{"site before space", "a", "a:1", func(m *mesh) { m.Holders[1].Site = "far" }},
+		{"own before site", "a", "a:2", func(m *mesh) { m.Holders[1].Site, m.Holders[2].IsOwn = "far", true }},
 		{"snapshot before site", "a", "a:2", func(m *mesh) { m.Holders[1].Site, m.Shares[0].CopiesIn = "far", []btrfs.UUID{pool(2)} }},
 		{"a set stays together", "a a/b c", "a:3 a/b:3 c:2", func(*mesh) {}},
 		{"patterns", "a a/b a/c d", "a:3 a/b:3", func(m *mesh) { m.policy.Shares, m.policy.Exclude = []string{"tank:a"}, []string{"*/c"} }},

@@ -84,6 +84,7 @@ type Holder struct {
 	Online, Draining bool
 	Successor        certs.ID    // chosen for its copies if it is Draining; may be zero
 	Trust            state.Trust // only a trusted holder is chosen; one that a policy names needs no trust
+	IsOwn            bool        // it has the same owner, so no other person can read its copies
 	NamedByRecovery  bool        // the owner has not named it, so it needs trust even if a policy names it
 	HasNoPool        bool        // it has answered, and has none at all, like a server that is only a gateway
 	Silent           bool        // it did not answer when it was asked for its Pools
@@ -148,6 +149,7 @@ const (
 	NamedButAway // the same, and the disk is unplugged
 	Successor    // the owner chose it for a drain
 	OnlyChoice   // no other trusted appliance can take the copy
+	SameOwner    // unlike another choice
 )
 
 // Goal describes the copies of a share that a policy selects or a drain affects, after the changes.

@@ -124,6 +124,8 @@ func PlacementReason(r placement.Reason) string {
 		return "it holds the enclosing share"
 	case placement.HasSnapshot:
 		return "it already has a snapshot"
+	case placement.SameOwner:
+		return "it is one of your appliances"
 	case placement.NewSite:
 		return "it shares no site with the other copies"
 	default:
