@@ -52,6 +52,8 @@ func (s *Server) overview(r *http.Request) (any, error) {
 	}
 	o := s.locale().overviewOf(st, vaults)
 	s.checkPins(r.Context(), slices.Concat(o.Causes.Head, o.Causes.Tail))
+	s.adaptToOwner(r.Context(), o.Causes.Head)
+	s.adaptToOwner(r.Context(), o.Causes.Tail)
 	o.Setup = s.unfinishedSetup(r.Context(), st)
 	o.History, err = s.recentActivity(r, st)
 	return o, err

@@ -51,13 +51,15 @@ func withPassphrase(result form.Outcome, generated string) form.Outcome {
 	return result
 }
 
+const mineLabel = "This appliance is mine"
+
 // mineFields returns the consent in a pairing form, and the field for the passphrase unless help is empty. It returns nothing
 // if the appliance has an owner.
 func mineFields(present control.Owner, help string, mine *bool, passphrase *string) []*form.Field {
 	if present.Owned {
 		return nil
 	}
-	box := form.Checkbox("mine", "This appliance is mine", mine)
+	box := form.Checkbox("mine", mineLabel, mine)
 	box.Help = "One passphrase then runs all your appliances from any of them. Leave this off for a friend's appliance."
 	if help == "" {
 		return []*form.Field{box}
@@ -102,7 +104,7 @@ func (s *Server) claimOwner(r *http.Request) (*form.Form, error) {
 				claimed, err = s.API.ClaimOwner(ctx, req)
 				return cmp.Or(claimed.Passphrase, req.Passphrase), err
 			})
-			return withPassphrase(form.Done("%s is yours.", s.API.Name()), claimed.Passphrase), err
+			return withPassphrase(withReplacements(form.Done("%s is yours.", s.API.Name()), claimed), claimed.Passphrase), err
 		},
 	}
 	if present.Owned {

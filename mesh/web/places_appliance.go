@@ -40,6 +40,7 @@ func (s *Server) sessionInvite(r *http.Request) (*control.Invite, error) {
 		return nil, err
 	}
 	invite.Code = made.Code
+	invite.Mine = made.Mine
 	if invite.Address == "" { // the other appliance may reach this one as the browser does
 		host := hostName(r.Host)
 		if isForwarded(r.Context()) {

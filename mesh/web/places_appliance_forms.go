@@ -37,12 +37,17 @@ func (s *Server) invite(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
+	mine := mineFields(present, helpForClaim(present), &req.Mine, &req.Passphrase)
+	if present.Owned {
+		box := form.Checkbox("mine", "The other appliance is mine too", &req.Mine)
+		box.Help = "You then give the owner's passphrase there. Leave this off for a friend's appliance."
+		mine = []*form.Field{box}
+	}
 	return &form.Form{
-		Title: "Invite an appliance", Button: "Create invitation",
-		Fields: append([]*form.Field{pool}, mineFields(present, helpForClaim(present), &req.Mine, &req.Passphrase)...),
+		Title: "Invite an appliance", Button: "Create invitation", Fields: append([]*form.Field{pool}, mine...),
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			var generated string
-			err := s.pair(ctx, req.Mine, func() (string, error) {
+			err := s.pair(ctx, req.Mine && !present.Owned, func() (string, error) {
 				made, err := s.API.Invite(ctx, req)
 				if err != nil {
 					return "", err
@@ -115,6 +120,9 @@ func (s *Server) joinForm(r *http.Request, next func(control.Joined) string) (*f
 				return req.Passphrase, err
 			})
 			result := form.Done("Paired with %s.", joined.Inviter)
+			if joined.Owner != nil {
+				result = withReplacements(result, *joined.Owner)
+			}
 			result.Next = next(joined)
 			if result.Next == "" && joined.MayWriteInto != "" && r.URL.Path != setupPath { // the set-up has its own offer
 				result.Hints = hint.List{hint.Protect.With("--to", joined.Inviter).Intro("to copy your shares there")}

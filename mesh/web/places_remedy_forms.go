@@ -71,8 +71,10 @@ func (s *Server) acknowledgeNewerWork(r *http.Request) (*form.Form, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := form.OneButton("Give up the newer work", s.API.Acknowledge, req)
+	f := oneButtonEverywhere("Give up the newer work", "Gave up the newer work", s.API.Acknowledge, req, othersOfAcknowledgement)
 	f.Danger = true
-	f.Intro = phrase.Each(append(s.plannedEffect(would.Plan), "Restore it first if you need it, because retention may then delete it."))
+	elsewhere, _ := plannedOnOthers(s, would.Others, planOfAcknowledgement)
+	f.Intro = phrase.Each(append(s.plannedEffect(would.Plan), elsewhere...))
+	f.Intro = append(f.Intro, "Restore it first if you need it, because retention may then delete it.")
 	return f, nil
 }

@@ -72,17 +72,25 @@ func (s *Server) channelForm(title string, req *control.AddAlertChannel, fields 
 				req.Report = ""
 			}
 			change, err := s.API.AddAlertChannel(ctx, *req)
-			if change.Unchanged {
-				return form.Done("The channel %s already has these settings", change.Channel.Name), err
+			if err != nil {
+				return form.Outcome{}, err
 			}
-			return form.Done("Added the channel %s. Send a test alert to try it", change.Channel.Name), err
+			result := form.Done("Added the channel %s. Send a test alert to try it", change.Channel.Name)
+			if change.Unchanged {
+				result = form.Done("The channel %s already has these settings", change.Channel.Name)
+			}
+			if change.Channel.Kind == alert.HeartbeatChannel { // each appliance has its own
+				return result, nil
+			}
+			return withOthers(ctx, result, change.Others), nil
 		},
 	}
 }
 
 func (s *Server) removeChannel(r *http.Request) (*form.Form, error) {
 	req := control.RemoveAlertChannel{Name: param(r, "channel")}
-	f := form.OneButton("Remove channel", s.API.RemoveAlertChannel, req)
+	f := oneButtonEverywhere("Remove channel", phrase.Sprintf("Removed the channel %s", req.Name),
+		s.API.RemoveAlertChannel, req, othersOfChannel)
 	f.Intro = []phrase.Text{phrase.Sprintf("%s will receive no more alerts. To add it again, you need its URL or password.", req.Name)}
 	f.Danger = true
 	return f, nil
@@ -118,7 +126,7 @@ func (s *Server) snooze(r *http.Request) (*form.Form, error) {
 			if err != nil {
 				return form.Outcome{}, err
 			}
-			return form.Done("Snoozed %s", change.Snoozes[0].Subject()), nil
+			return withOthers(ctx, form.Done("Snoozed %s", change.Snoozes[0].Subject()), change.Others), nil
 		},
 	}, nil
 }
@@ -149,5 +157,5 @@ func (s *Server) snoozeSubjects(ctx context.Context) (appliances, shares []form.
 
 func (s *Server) endSnooze(r *http.Request) (*form.Form, error) {
 	req := control.SnoozeAlerts{Appliance: param(r, "only-appliance"), Share: param(r, "only-share"), End: true}
-	return form.OneButton("End the snooze", s.API.SnoozeAlerts, req), nil
+	return oneButtonEverywhere("End the snooze", "Ended the snooze", s.API.SnoozeAlerts, req, othersOfSnooze), nil
 }

@@ -39,10 +39,14 @@ func (s *Server) setReport(r *http.Request) (*form.Form, error) {
 		Fields: []*form.Field{reportField(&req.Report, alerts.Channels[i].Report)},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			change, err := s.API.SetAlertReport(ctx, req)
-			if change.Channel.Report == "" {
-				return form.Done("%s gets no reports", req.Name), err
+			if err != nil {
+				return form.Outcome{}, err
 			}
-			return form.Done("%s gets a %s report", req.Name, change.Channel.Report), err
+			result := form.Done("%s gets a %s report", req.Name, change.Channel.Report)
+			if change.Channel.Report == "" {
+				result = form.Done("%s gets no reports", req.Name)
+			}
+			return withOthers(ctx, result, change.Others), nil
 		},
 	}, nil
 }

@@ -3,11 +3,13 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
+	"btrmesh/mesh/cluster/owner"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/sharecount"
 	"btrmesh/mesh/web/form"
@@ -44,8 +46,12 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
 		return s.acknowledgeSnapshot(r)
 	}
 	req := acknowledgementOf(r)
+	title := "End the warning on " + s.API.Name() + "?"
+	if owner.KeyOf(r.Context()) != nil {
+		title = "End the warning on your appliances?"
+	}
 	return &form.Form{
-		Title: "End the warning on " + s.API.Name() + "?", Button: "End the warning",
+		Title: title, Button: "End the warning",
 		Intro: []phrase.Text{"Do this if you made the mass change yourself, or have rolled it back."},
 		Explain: func(ctx context.Context) (*form.Consequences, error) {
 			would, err := s.API.Acknowledge(ctx, control.Acknowledge{Shares: req.Shares, From: req.From, Dry: dryRun})
@@ -56,7 +62,13 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
+			if err != nil {
+				return form.Outcome{}, err
+			}
 			result := form.Done("Ended the warning about %s.", s.locale().namesOfCopies(sharecount.WithoutParts(ended.Shares, ended.Parts)))
+			if len(ended.Shares) == 0 {
+				result = form.Done("%s had no such warning.", s.API.Name())
+			}
 			result.Details = phrase.Each(remainingWarnings(ended))
 			result.Hints = ended.Undecided
 			if len(req.Shares) > 0 { // the overview offers only to end all warnings there
@@ -64,26 +76,42 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form.Form, error) {
 					result.Hints = append(result.Hints, s.acknowledgeOn(holder, req.Shares))
 				}
 			}
-			return result, err
+			return withOthers(ctx, result, ended.Others), nil
 		},
 	}, nil
 }
 
 func (s *Server) acknowledgementPlan(would control.Acknowledged, named []string) (*form.Consequences, error) {
-	shares := would.Shares
-	if len(shares) == 0 {
+	changes, endsElsewhere := plannedOnOthers(s, would.Others, planOfAcknowledgement)
+	if len(would.Shares) > 0 {
+		changes = slices.Insert(changes, 0, s.endedWarnings(would))
+	} else if !endsElsewhere {
 		refusal := problem.Usage("there is no such warning that %s can end.", s.API.Name())
+		refusal.Facts = phrase.Each(changes)
 		for _, holder := range would.Elsewhere {
 			refusal = refusal.Hint(s.acknowledgeOn(holder, named))
 		}
 		return nil, refusal
 	}
 	return &form.Consequences{
-		Changes:  []string{s.endedWarnings(would)},
+		Changes:  changes,
 		Kept:     append([]string{keptAfterAcknowledgement}, remainingWarnings(would)...),
 		Undo:     "The warning does not return, but you can still roll a share back from its page.",
-		Identity: shares,
+		Identity: slices.Concat(would.Shares, endedElsewhere(would)),
 	}, nil
+}
+
+// endedElsewhere identifies the warnings that end on the owner's other appliances.
+func endedElsewhere(a control.Acknowledged) (warnings []string) {
+	for _, p := range a.Others {
+		if p.Result == nil {
+			continue
+		}
+		for _, share := range p.Result.Shares {
+			warnings = append(warnings, p.Appliance+" "+share)
+		}
+	}
+	return warnings
 }
 
 const keptAfterAcknowledgement = "The restore points from before the change stay pinned for at least a week."

@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
+	"btrmesh/mesh/cluster/owner"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/text/say"
 	"btrmesh/mesh/text/sharecount"
@@ -22,9 +23,13 @@ import (
 func (s *Server) replaceAppliance(r *http.Request) (*form.Form, error) {
 	sources, successors, err := s.replacementOptions(r.Context())
 	var req control.ReplaceAppliance
+	where := phrase.Text("Do this on each appliance that exchanged copies with it.")
+	if owner.KeyOf(r.Context()) != nil {
+		where = "Your other appliances follow this one."
+	}
 	return &form.Form{
 		Title: "Replace a lost or reinstalled appliance", Button: "Replace", Danger: true,
-		Intro: []phrase.Text{"Do this on each appliance that exchanged copies with it. You will be asked to confirm."},
+		Intro: []phrase.Text{where + " You will be asked to confirm."},
 		Fields: []*form.Field{{
 			Name: "lost", Label: "Lost appliance", Kind: form.SelectField, Options: sources, Read: form.Into(&req.Appliance, form.Required),
 			Help: "Appliances that have copies here, or receive copies from here.", Codes: []string{problem.CodeReplicaNotFound},
@@ -43,16 +48,19 @@ func (s *Server) replaceAppliance(r *http.Request) (*form.Form, error) {
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.ReplaceAppliance(ctx, req)
-			if err == nil && made.Successor == "" {
+			if err != nil {
+				return form.Outcome{}, err
+			}
+			if made.Successor == "" {
 				return s.inviteSuccessor(ctx, made)
 			}
 			lost := s.locale().Appliance(made.Appliance)
+			result := form.Done("Replaced %s. Next, choose Recover on the Places page of %s.", lost, made.Successor)
 			if len(made.Tasks) > 0 {
-				result := form.Done("Replaced %s. Next, let %s accept the copies.", lost, made.Successor)
+				result = form.Done("Replaced %s. Next, let %s accept the copies.", lost, made.Successor)
 				result.Hints = hint.List{step.RecoverFrom(made.Sender).On(made.Successor)}
-				return result, err
 			}
-			return form.Done("Replaced %s. Next, choose Recover on the Places page of %s.", lost, made.Successor), err
+			return withOthers(ctx, result, made.Others), nil
 		},
 	}, err
 }
@@ -66,7 +74,8 @@ func (s *Server) replacementEffects(would control.Replacement) []string {
 	if len(would.Tasks) > 0 {
 		effects = append(effects, "The copies that it received then go to "+successor+", with the same settings.")
 	}
-	return effects
+	elsewhere, _ := plannedOnOthers(s, would.Others, func(r control.Replacement) *control.Plan { return r.Plan })
+	return append(effects, elsewhere...)
 }
 
 func (s *Server) inviteSuccessor(ctx context.Context, removed control.Replacement) (form.Outcome, error) {
@@ -74,8 +83,13 @@ func (s *Server) inviteSuccessor(ctx context.Context, removed control.Replacemen
 	if err != nil {
 		return form.Outcome{}, err
 	}
-	return invitation("Removed "+removed.Appliance, made.Code, made.Address,
-		"On its successor, choose “Recover from another appliance”, and paste this invitation within 15 minutes."), nil
+	result := invitation("Removed "+removed.Appliance, made.Code, made.Address,
+		"On its successor, choose “Recover from another appliance”, and paste this invitation within 15 minutes.")
+	if made.Mine {
+		result.Details = append(result.Details,
+			"Tick “"+mineLabel+"” there, and give the owner's passphrase. It then replaces the lost one on all your appliances.")
+	}
+	return result, nil
 }
 
 // joinAsSuccessor pairs with the appliance that has the copies, and leads to the plan.
@@ -87,7 +101,14 @@ func (s *Server) joinAsSuccessor(r *http.Request) (*form.Form, error) {
 	f.Title = "Recover from another appliance"
 	f.Button = "Pair and show the plan"
 	f.Intro = []phrase.Text{"On the other appliance, choose “It is lost” on the overview. That gives you the invitation."}
-	f.Fields = slices.DeleteFunc(f.Fields, func(one *form.Field) bool { return one.Name == "receive_into" })
+	pool := form.FieldNamed(f.Fields, "receive_into")
+	if hasChoice := len(pool.Options) > 2 && form.FieldNamed(f.Fields, "mine") != nil; !hasChoice { // the recovery restores the grants
+		f.Fields = slices.DeleteFunc(f.Fields, func(one *form.Field) bool { return one == pool })
+		return f, nil
+	}
+	pool.Value = ""
+	pool.Options[0].Label = "Choose…"
+	pool.Help = "Only if this appliance is yours: the pool in which your others keep their copies."
 	return f, nil
 }
 

@@ -45,6 +45,9 @@ func (s *Server) declareRoutine(r *http.Request) (*form.Form, error) {
 		},
 		Submit: func(ctx context.Context) (form.Outcome, error) {
 			made, err := s.API.Acknowledge(ctx, req)
+			if err != nil {
+				return form.Outcome{}, err
+			}
 			result := form.Done("%s now treats such changes in %s as normal.", s.API.Name(), which)
 			for _, routine := range made.Routines {
 				result.Files = append(result.Files, say.Routine(routine))
@@ -52,7 +55,7 @@ func (s *Server) declareRoutine(r *http.Request) (*form.Form, error) {
 					result.Hints = append(result.Hints, fix.Intro("each target decides for itself,"))
 				}
 			}
-			return result, err
+			return withOthers(ctx, result, made.Others), nil
 		},
 	}, nil
 }
@@ -70,7 +73,9 @@ func (s *Server) routinePlan(would control.Acknowledged) *form.Consequences {
 	if slices.ContainsFunc(would.Routines, func(r control.Routine) bool { return len(r.Next) > 0 }) {
 		plan.Kept = append(plan.Kept, "Each target keeps warning until you give it the same answer. The next page leads there.")
 	}
-	plan.Identity = plan.Changes
+	plan.Identity = slices.Concat(plan.Changes, endedElsewhere(would))
+	elsewhere, _ := plannedOnOthers(s, would.Others, planOfAcknowledgement)
+	plan.Changes = append(plan.Changes, elsewhere...)
 	return plan
 }
 

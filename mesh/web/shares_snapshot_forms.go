@@ -132,7 +132,7 @@ func (s *Server) acknowledgeSnapshot(r *http.Request) (*form.Form, error) {
 		return nil, err
 	}
 	req := control.Acknowledge{Shares: []string{param(r, "share")}, Snapshot: param(r, "snapshot")}
-	f := form.OneButton("End the warning", s.API.Acknowledge, req)
+	f := oneButtonEverywhere("End the warning", "Ended the warning", s.API.Acknowledge, req, othersOfAcknowledgement)
 	f.Title = "End the warning about " + what + "?"
 	f.Intro = []phrase.Text{"It may then be deleted automatically. Restore what you need from it first."}
 	return f, nil

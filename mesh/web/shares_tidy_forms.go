@@ -51,7 +51,9 @@ func (s *Server) tidyingForm(
 		return nil, err
 	}
 	f := &form.Form{Danger: true, Intro: []phrase.Text{"There is nothing to delete."}}
-	if would.ChangesAnything() {
+	elsewhere, deletesElsewhere := plannedOnOthers(s, would.Others, func(t control.Tidied) *control.Plan { return t.Plan })
+	isConfirmed := would.ChangesAnything() || deletesElsewhere
+	if isConfirmed {
 		f.Intro = []phrase.Text{"This cannot be undone."}
 		f.Fields = []*form.Field{form.Confirmation(name)}
 	}
@@ -59,14 +61,26 @@ func (s *Server) tidyingForm(
 		f.Intro = append(f.Intro, phrase.Of(sentence(fact.Name+" "+s.plain(fact.Text))))
 	}
 	f.Intro = append(f.Intro, s.locale().lostHistory(would.History)...)
+	f.Intro = append(f.Intro, phrase.Each(elsewhere)...)
 	f.Submit = func(ctx context.Context) (form.Outcome, error) {
-		made, err := run(ctx, control.Dry{DryRun: !would.ChangesAnything()})
+		made, err := run(ctx, control.Dry{DryRun: !isConfirmed})
+		if err != nil {
+			return form.Outcome{}, err
+		}
 		result := form.Outcome{Notice: phrase.Of(success), Hints: made.Next, Next: "/shares"}
 		for _, kept := range made.Kept {
 			result.Details = append(result.Details, phrase.Sprintf("Kept %s: %s", say.Leftover(kept), kept.Reason))
 			result.Hints = append(result.Hints, kept.Hints...)
 		}
-		return result, err
+		for _, p := range made.Others {
+			if p.Result == nil {
+				continue
+			}
+			for _, kept := range p.Result.Kept {
+				result.Details = append(result.Details, phrase.Sprintf("%s kept %s: %s", p.Appliance, say.Leftover(kept), kept.Reason))
+			}
+		}
+		return withOthers(ctx, result, made.Others), nil
 	}
 	return f, nil
 }

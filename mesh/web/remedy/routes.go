@@ -26,6 +26,9 @@ const (
 	Recover = "Recover…"
 )
 
+// HandOver is the label of the first step of a planned failover or a failback.
+const HandOver = "Hand over…"
+
 const useAgain = "Use it again…"
 
 // Overview is the label of the link to an appliance's first page.
@@ -85,7 +88,7 @@ var routes = []route{
 	{hint.Rollback.Switch("--to"), RollBackTo, "/?do=rollback&state=time&to={to}&shares={*}"},
 	{hint.Handover.Switch("--for-good"), "Leave for good…", "/?do=leave-shares&to={to}&shares={*}"},
 	{hint.Handover.Switch("--undo"), "Undo handover…", "/?do=undo-handover&shares={*}"},
-	{hint.Handover, "Hand over…", "/?do=handover-shares&to={to}&shares={*}"},
+	{hint.Handover, HandOver, "/?do=handover-shares&to={to}&shares={*}"},
 	{hint.Failover.Switch("--undo"), "Undo failover…", "/?do=undo-failover&from={from}&shares={*}"},
 	{hint.Failover, "Fail over…", "/?do=failover&from={from}&shares={*}&as={as}" + tolerance},
 	{hint.Failback, "Fail back…", "/?do=failback&from={from}&shares={*}" + tolerance},
