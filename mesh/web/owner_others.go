@@ -33,7 +33,7 @@ func withOthers[T any](ctx context.Context, result form.Outcome, parts []control
 func withReplacements(result form.Outcome, claimed control.Owner) form.Outcome {
 	for _, p := range claimed.Replaced {
 		if p.Error == nil {
-			result.Details = append(result.Details, phrase.Sprintf("It also replaces %s on %s.", p.Result.Appliance, p.Appliance))
+			result.Details = append(result.Details, phrase.Sprintf("It takes the place of the lost appliance on %s.", p.Appliance))
 			continue
 		}
 		result.IsWarning = true
