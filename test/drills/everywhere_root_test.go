@@ -4,6 +4,8 @@ package drills
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -210,4 +212,56 @@ func TestOwnedMesh_FailBack(t *testing.T) {
 		t.Errorf("after tidy, the stand-in's share: %v", err)
 	}
 	m.wantCopying("third")
+}
+
+//test:long
+func TestOwnedMesh_RepeatCompletesAChore(t *testing.T) {
+	m := newOwnedMesh(t)
+	inbox := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(inbox.Close)
+	for _, n := range m.Nodes {
+		n.Forward(inbox.Listener.Addr().String())
+	}
+	urlFile := filepath.Join(t.TempDir(), "url")
+	if err := os.WriteFile(urlFile, []byte(inbox.URL+"/topic"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantReports := func(want ...string) {
+		t.Helper()
+		for _, n := range m.Nodes {
+			var got []string
+			for _, channel := range netlab.JSONOf[control.Alerts](t, n.Must("alert", "list", "--json")).Channels {
+				got = append(got, channel.Report)
+			}
+			if !slices.Equal(got, want) {
+				t.Fatalf("the channels of %s have the reports %q, want %q", n.Name, got, want)
+			}
+		}
+	}
+	m.asOwner(m.a, "alert", "add", "ntfy", "--file", urlFile)
+	m.asOwner(m.c, "alert", "report", "ntfy-1", "weekly")
+	wantReports(control.ReportWeekly)
+
+	chores := [][]string{{"alert", "remove", "ntfy-1"}, {"share", "forget", "photos", "--yes"}}
+	m.b.Kill(syscall.SIGTERM)
+	for _, chore := range chores {
+		out, diag, exit := m.a.Run(append(chore, "--passphrase-file", m.passphraseFile)...)
+		if exit == 0 || !strings.Contains(diag, "not finished on nas-b") {
+			t.Errorf("%q with nas-b off: exit %d\n%s%s", chore, exit, out, diag)
+		}
+	}
+	m.b.Start()
+	m.WaitUntilOnline()
+	for _, chore := range chores {
+		m.asOwner(m.a, chore...)
+	}
+
+	wantReports()
+	for _, holder := range m.Without(m.a) {
+		replicas := netlab.Items[control.Replica](holder, "replica", "list")
+		if len(replicas) != 1 || replicas[0].Share == "photos" {
+			t.Errorf("%s holds %+v, want only the other share", holder.Name, replicas)
+		}
+	}
+	m.a.WantInPool("photos/version", "photos first")
 }
