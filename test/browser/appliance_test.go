@@ -182,6 +182,11 @@ func (a *appliance) run(t *testing.T, args ...string) string {
 	return strings.TrimSpace(command(t, a.Program, append(args, "--socket", a.Socket())...))
 }
 
+// succeeds reports whether a btrmesh command exits with 0.
+func (a *appliance) succeeds(args ...string) bool {
+	return exec.Command(a.Program, append(args, "--socket", a.Socket())...).Run() == nil
+}
+
 // wantRefusal checks that a command fails with a message that contains want.
 func (a *appliance) wantRefusal(t *testing.T, want string, args ...string) {
 	t.Helper()
