@@ -7,7 +7,6 @@ import (
 
 	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
-	"btrmesh/mesh/text/say"
 )
 
 func runVaultRekey(s *session) error {
