@@ -133,22 +133,44 @@ func (s *Service) Answer(peer certs.ID, body []byte) (wire.Answer, error) {
 	return wire.Answer{Body: body}, err
 }
 
-// hear takes what a member's record proves, and notes whether that member still has this owner.
+// afterHearing returns o with what a member's record proves, and with a note of whether that member still has this owner.
+func afterHearing(o state.Owner, member certs.ID, heard certs.Ownership) state.Owner {
+	o.Record = o.Record.Merge(heard)
+	isEndorsed := o.Record.Endorses(member)
+	hasLeft := isEndorsed && !o.Record.Includes(heard)
+	switch {
+	case !hasLeft:
+		o.Left = slices.DeleteFunc(slices.Clone(o.Left), func(id certs.ID) bool { return id == member })
+	case !slices.Contains(o.Left, member):
+		o.Left = append(slices.Clone(o.Left), member)
+	}
+	if isEndorsed && !hasLeft && !slices.Contains(o.Welcomed, member) {
+		o.Welcomed = append(slices.Clone(o.Welcomed), member)
+	}
+	return o
+}
+
+// isNews reports whether afterHearing has changed anything.
+func isNews(before, after state.Owner) bool {
+	isSameRecord := after.Record.KeyID() == before.Record.KeyID() && slices.Equal(after.Record.Endorsements, before.Record.Endorsements)
+	return !isSameRecord || !slices.Equal(after.Left, before.Left) || !slices.Equal(after.Welcomed, before.Welcomed)
+}
+
+// hear stores the news in a member's record. Without news it writes nothing: any member may send a record, and the owner must
+// reach an appliance whose state disk is full.
 func (s *Service) hear(p state.Peer, heard certs.Ownership) error {
 	stored, err := s.Stored()
-	if err != nil || !stored.Record.Exists() {
+	if err != nil {
 		return err
+	}
+	if !isNews(stored, afterHearing(stored, p.ID, heard)) {
+		return nil
 	}
 	var granted state.Grant
 	err = s.change(func(tx *state.Tx, o *state.Owner) (err error) {
-		o.Record = o.Record.Merge(heard)
-		o.Left = slices.DeleteFunc(slices.Clone(o.Left), func(id certs.ID) bool { return id == p.ID })
-		switch {
-		case !o.Record.Endorses(p.ID):
-		case !o.Record.Includes(heard):
-			o.Left = append(o.Left, p.ID)
-		case !slices.Contains(o.Welcomed, p.ID):
-			o.Welcomed = append(o.Welcomed, p.ID)
+		wasWelcomed := slices.Contains(o.Welcomed, p.ID)
+		*o = afterHearing(*o, p.ID, heard)
+		if !wasWelcomed && slices.Contains(o.Welcomed, p.ID) {
 			granted, err = s.welcome(tx, p, o.Grant)
 		}
 		return err
