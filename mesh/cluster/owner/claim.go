@@ -29,7 +29,11 @@ func (s *Service) Claim(ctx context.Context, passphrase string, grant state.Gran
 	if err != nil {
 		return err
 	}
-	return s.adopt(ctx, record.Endorse(key, s.Identity.ID()), grant)
+	record = record.Endorse(key, s.Identity.ID())
+	if !record.Endorses(s.Identity.ID()) {
+		return problem.Usage("this passphrase has claimed too many appliances. Change it, which forgets the removed ones.")
+	}
+	return s.adopt(ctx, record, grant)
 }
 
 // unlockAny returns the key that a passphrase has in one of the records, with all that they prove about its owner. A member
@@ -121,13 +125,23 @@ func (s *Service) adopt(ctx context.Context, record certs.Ownership, grant state
 		return err
 	}
 	s.revise()
-	s.exchangeWith(ctx, slices.DeleteFunc(s.members(), func(p state.Peer) bool { return s.Peers.Get(p.ID).IsKnownOffline() }))
+	s.exchangeWith(ctx, s.reachable())
 	return nil
+}
+
+// reachable returns the members that are not known to be off.
+func (s *Service) reachable() []state.Peer {
+	return slices.DeleteFunc(s.members(), func(p state.Peer) bool { return s.Peers.Get(p.ID).IsKnownOffline() })
 }
 
 // ChangePassphrase replaces the passphrase on all of the owner's appliances. It calls show with the new one first, and
 // changes nothing if that fails. An appliance whose Reply has an error gets the change when it meets another one.
 func (s *Service) ChangePassphrase(ctx context.Context, current *Key, show func(passphrase string) error) ([]Reply, error) {
+	// An outdated record would drop the appliances that it lacks, or give one key two successors.
+	s.exchangeWith(ctx, s.reachable())
+	if !current.IsCurrent() {
+		return nil, problem.Fail(problem.CodeWrongPassphrase, "here", s.Name())
+	}
 	passphrase, next, err := certs.NewOwnerKey()
 	if err != nil {
 		return nil, err
