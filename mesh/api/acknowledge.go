@@ -230,7 +230,11 @@ func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share 
 		}
 		from = peer.ID
 	}
+	within := sharetree.InPool(req.Within, func(name string) string { return name })
 	return func(source certs.ID, share string) bool {
+		if len(req.Within) > 0 && !within.At(share).IsCovered() {
+			return false
+		}
 		named := sharetree.InPool(req.Shares, func(name string) string { return a.bareShareName(name, source) })
 		isNamed := named.At(share).IsCovered()
 		return (from.IsZero() || from == source) && (len(req.Shares) == 0 || isNamed)

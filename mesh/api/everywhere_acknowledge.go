@@ -36,6 +36,9 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 	for _, source := range concerned {
 		theirs := req
 		theirs.From = source.id.String()
+		if req.From == "" && source.id != a.Me {
+			theirs.Within = source.held
+		}
 		theirs.Shares = nil
 		for _, given := range req.Shares {
 			theirs.Shares = append(theirs.Shares, a.bareShareName(withoutHolderPool(given), source.id))
@@ -69,6 +72,7 @@ func withoutHolderPool(given string) string {
 type alarmedSource struct {
 	id         certs.ID
 	appliances []certs.ID // itself, and the holders of those shares
+	held       []string   // those of them that this appliance holds
 	isAlarmed  bool
 }
 
@@ -100,6 +104,9 @@ func (a *API) alarmedSources(ctx context.Context, req control.Acknowledge) ([]al
 			sources = append(sources, alarmedSource{id: c.ID.Source, appliances: []certs.ID{c.ID.Source}})
 		}
 		sources[i].appliances = append(sources[i].appliances, c.ID.Holder)
+		if c.ID.Holder == a.Me {
+			sources[i].held = append(sources[i].held, shareOfCopy(writer, c))
+		}
 		if len(c.Alarms) > 0 || len(c.Accepted) > 0 || len(writer.Alarms) > 0 {
 			sources[i].isAlarmed = true
 		}

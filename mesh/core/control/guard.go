@@ -44,6 +44,8 @@ type Routine struct {
 type Acknowledge struct {
 	Shares []string `json:"shares,omitempty"` // with their nested subvolumes; none means all
 	From   string   `json:"from,omitempty"`   // only the shares of this appliance
+	// Within leaves out all other shares. Unlike Shares, it does not end the alarms that need a share to be named.
+	Within []string `json:"within,omitempty"`
 	// Snapshot ends only the alarms of that snapshot, of either kind. It needs exactly one share, task or replica.
 	Snapshot string `json:"snapshot,omitempty"`
 	// NewerWork ends the alarms about work that a restore left out instead. Retention may then delete it.
