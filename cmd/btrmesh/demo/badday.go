@@ -68,7 +68,6 @@ func encrypt(name string) error {
 func (a *appliance) awaitAlarm(ctx context.Context) error {
 	ctx, stop := context.WithTimeoutCause(ctx, 5*time.Minute, errors.New("a target raised no alarm"))
 	defer stop()
-	isAlarm := func(c control.Condition) bool { return c.Code == "guard.mass_change" }
 	for ctx.Err() == nil {
 		status, err := control.Call(ctx, a.client, control.RouteStatus, control.StatusRequest{})
 		if err == nil && slices.ContainsFunc(status.Value.Warnings, isAlarm) {
@@ -79,6 +78,20 @@ func (a *appliance) awaitAlarm(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
+func isAlarm(c control.Condition) bool { return c.Code == "guard.mass_change" }
+
+// checkNoAlarm fails if a target still reports a mass change.
+func (a *appliance) checkNoAlarm(ctx context.Context) error {
+	status, err := control.Call(ctx, a.client, control.RouteStatus, control.StatusRequest{})
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(status.Value.Warnings, isAlarm) {
+		return fmt.Errorf("%s still has an alarm", a.name)
+	}
+	return nil
+}
+
 // rollBack reverses the attack, checks the share and its copies, and ends the alarms.
 func (d *demo) rollBack(ctx context.Context) {
 	source, targets := d.appliances[0], d.appliances[1:]
@@ -86,8 +99,9 @@ func (d *demo) rollBack(ctx context.Context) {
 	d.digest(ctx, "share   "+shareName+" on "+source.name, source.share(), d.healthy)
 	d.update(ctx)
 	d.compare(ctx, source, targets...)
+	d.commandAsOwner(ctx, source, "acknowledge")
 	for _, target := range targets {
-		d.command(ctx, target, "acknowledge")
+		d.check(target.checkNoAlarm(ctx))
 	}
 }
 
@@ -107,8 +121,7 @@ func (d *demo) failBack(ctx context.Context) {
 	home, from := d.appliances[0], d.appliances[1]
 	home.start(ctx, d.died)
 	d.check(home.ready(ctx))
-	d.command(ctx, from, "handover "+shareName+" --to "+home.name)
-	d.command(ctx, home, "failback "+shareName+" --from "+from.name+" --yes")
+	d.commandAsOwner(ctx, home, "failback "+shareName+" --from "+from.name+" --yes")
 	want := d.digest(ctx, "share   "+shareName+" on "+from.name, from.share(), "")
 	d.digest(ctx, "share   "+shareName+" on "+home.name, home.share(), want)
 	d.command(ctx, home, "sync")

@@ -158,6 +158,7 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 		"  equal\n": 11, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 6, addedFile + " is back": 1,
 		"were encrypted": 1, "✓ Returned photos": 1, "✓ Took over vault usb": 1, "(with 1 nested subvolume) is live": 2,
 		"$ btrmesh status\n": 1, "\nSummary\n✓ Two appliances": 1, "✓ A new appliance recovered": 1,
+		"\nnas-b$ ": 2, "\nnas-c$ ": 1, // the joins and the failover; nas-a runs the rest
 	} {
 		if got := strings.Count(text, part); got != count {
 			t.Errorf("%q stands there %d times, want %d\n%s", part, got, count, text)

@@ -37,15 +37,15 @@ func (d *demo) steps() []step {
 	compare := func(ctx context.Context) { d.compare(ctx, d.appliances[0], d.appliances[1:]...) }
 	return []step{
 		{title: "Start three appliances, each with its own pool and daemon", play: d.introduce},
-		{title: "Pair nas-b and nas-c with nas-a, and grant it access to their pools", play: d.pair},
-		{title: "Protect the share with a copy on each", play: d.protect},
+		{title: "Pair nas-b and nas-c with nas-a, as appliances of one owner", play: d.pair},
+		{title: "From nas-a, protect all shares of all three with two copies", play: d.protect},
 		{title: "Compare the copies with the share, file by file", play: compare},
 		{title: "Change the share", play: d.change},
 		{title: "Replicate the changes now, ahead of the schedule", play: d.update},
 		{"Compare again", compare, "Two appliances have exact copies of the share, before and after a change."},
 		{"Delete a file, list its versions and restore it", d.restoreFile, "One command brought a deleted file back."},
 		{"Ransomware encrypts the share, and the damage is replicated", d.attack, "Both copies raised an alarm about ransomware."},
-		{"Roll back to before the attack", d.rollBack, "One command undid the attack."},
+		{"Roll back to before the attack", d.rollBack, "Two commands on nas-a undid the attack and ended its alarms everywhere."},
 		{title: "nas-a fails. Fail over to nas-b, and write to the share and its nested subvolume", play: d.failOver},
 		{
 			"nas-a returns with an unreplicated change. Fail back to it", d.failBack,
@@ -108,18 +108,22 @@ func (d *demo) introduce(ctx context.Context) {
 	}
 }
 
-// pair joins each target to nas-a with an invite and grants nas-a access to its pool.
+// pair joins each target to nas-a with an invite. The first invite prints the owner's passphrase.
 func (d *demo) pair(ctx context.Context) {
-	for _, target := range d.appliances[1:] {
-		_, rest, _ := strings.Cut(d.command(ctx, d.appliances[0], "pair invite --no-wait"), hint.PairJoin.String())
-		code, _, _ := strings.Cut(rest, "\n")
-		d.command(ctx, target, "pair join "+code+" --receive-into "+poolName)
+	for i, target := range d.appliances[1:] {
+		invite := d.command(ctx, d.appliances[0], "pair invite --mine --no-wait")
+		if i == 0 {
+			d.savePassphrase(invite)
+		}
+		_, rest, _ := strings.Cut(invite, hint.PairJoin.String())
+		arguments, _, _ := strings.Cut(rest, "\n")
+		d.commandAsOwner(ctx, target, "pair join "+arguments)
 	}
 }
 
 // protect adds a policy and waits for the first copies.
 func (d *demo) protect(ctx context.Context) {
-	d.command(ctx, d.appliances[0], "protect --copies 2 --every 1m --yes")
+	d.commandAsOwner(ctx, d.appliances[0], "protect --copies 2 --every 1m --on all --yes")
 	d.update(ctx)
 }
 
@@ -271,7 +275,7 @@ func (d *demo) waitForUser(ctx context.Context) {
 	}
 	d.say("The daemons are still running. Try from another terminal:")
 	d.say("    sudo btrmesh status --socket %s", a.socket())
-	d.say("    sudo btrmesh replica list --socket %s", b.socket())
+	d.say("    sudo btrmesh replica list --on %s --socket %s", b.name, a.socket())
 	d.say("    sudo tail -f %s", a.log())
 	d.say("Changes to the share reach its replica within a minute:")
 	d.say("    share    %s", a.share())
