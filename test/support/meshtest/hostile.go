@@ -19,6 +19,7 @@ type HostilePeer struct {
 	*stream.Endpoint
 	Records   [][]byte
 	OnReceive func(context.Context, *stream.Inbound) // nil closes the session
+	OnQuery   func(wire.Query)                       // may be nil
 }
 
 func (t *HostilePeer) Digest() [32]byte { return [32]byte{0xee} }
@@ -27,7 +28,10 @@ func (t *HostilePeer) All() [][]byte { return t.Records }
 
 func (t *HostilePeer) Merge(context.Context, certs.ID, [][]byte) error { return nil }
 
-func (t *HostilePeer) Answer(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
+func (t *HostilePeer) Answer(_ context.Context, _ certs.ID, q wire.Query) (wire.Answer, error) {
+	if t.OnQuery != nil {
+		t.OnQuery(q)
+	}
 	return wire.Answer{Body: []byte(`{"items":[{"pool":"x"}],"more":true}`)}, nil
 }
 
