@@ -11,13 +11,14 @@ import (
 
 func (d *demo) passphraseFile() string { return filepath.Join(d.dir, "passphrase") }
 
-// savePassphrase takes the owner's passphrase from the output of an invite. A person would type it at a prompt instead.
+// savePassphrase takes the owner's passphrase from the output of an invite.
 func (d *demo) savePassphrase(invite string) {
 	passphrase := regexp.MustCompile(`(?m)^ {4}[a-z-]+( [a-z-]+){5}$`).FindString(invite)
 	if passphrase == "" {
 		d.check(errors.New("the invite shows no passphrase"))
 		return
 	}
+	d.say("The demo keeps the passphrase in a file, as a script would. You would type it at a prompt.")
 	d.check(os.WriteFile(d.passphraseFile(), []byte(passphrase), 0o600))
 }
 
