@@ -106,13 +106,14 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, way http.RoundT
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the read timeout must not end a long response
 	r.Body = io.NopCloser(bytes.NewReader(body))
+	isReadOnly := AccessOf(r.Context()) < Change
 	var failure error
 	proxy := httputil.ReverseProxy{
 		Transport: way, FlushInterval: -1, ErrorLog: slog.NewLogLogger(s.opts.Log.Handler(), slog.LevelDebug),
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) { failure = err },
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.Header = http.Header{"Range": r.Header.Values("Range"), "If-Range": r.Header.Values("If-Range")}
-			if AccessOf(r.Context()) < Change {
+			if isReadOnly {
 				p.Out.Header.Set(readOnlyHeader, "1")
 			}
 		},
