@@ -116,7 +116,8 @@ func TestOwnerKey_CopyOfTheStateGrantsNothing(t *testing.T) {
 		a.Check(err)
 		files["the backup"] = string(backup)
 		files["the logs"] = a.Log.String() + b.Log.String()
-		if !bytes.Contains(backup, private[ed25519.SeedSize:]) || !strings.Contains(files[filepath.Join(dir, "members")], string(private[ed25519.SeedSize:])) {
+		public := string(private[ed25519.SeedSize:])
+		if !strings.Contains(files["the backup"], public) || !strings.Contains(files[filepath.Join(dir, "members")], public) {
 			f.T.Error("the search does not even find the public key")
 		}
 		for name, content := range files {
