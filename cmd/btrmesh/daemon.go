@@ -32,7 +32,8 @@ func daemonCommand() command {
 		flags: append(nodeFlags(),
 			withEnv("BTRMESH_LISTEN", flagListen.define("listen for other appliances on `ADDR:PORT`, UDP and TCP (default: :7945)")),
 			flagPools.define("use the pool `NAME=PATH`; may be repeated (default: all labelled btrfs mounts)"),
-			withEnv("BTRMESH_DISCOVER", flagDiscover.define("announce this appliance and find moved members on the local network, `on|off` (default: on)")),
+			withEnv("BTRMESH_DISCOVER",
+				flagDiscover.define("announce this appliance and find moved members on the local network, `on|off` (default: on)")),
 			flagCheck.define("validate the configuration and exit")),
 		help: commandDoc{
 			summary: "Run the btrmesh daemon",

@@ -67,7 +67,9 @@ func (a *API) resolveAnyMember(given string) (p state.Peer, isFormer bool, err e
 }
 
 // placesLeavingWith returns an appliance and those that a request removes with it.
-func (a *API) placesLeavingWith(ctx context.Context, p state.Peer, isFormer bool, req control.RemoveAppliance) ([]state.PolicyTarget, error) {
+func (a *API) placesLeavingWith(
+	ctx context.Context, p state.Peer, isFormer bool, req control.RemoveAppliance,
+) ([]state.PolicyTarget, error) {
 	places := []state.PolicyTarget{{Appliance: p.ID}}
 	if !isFormer {
 		removal, err := a.svc.Roster.Remove(ctx, p, req.Also, req.Lost, true)

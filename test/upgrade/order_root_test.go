@@ -34,7 +34,7 @@ func TestDrain_CompletesBetweenHoldersOfPreviousRelease(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestDrain_HistoryWaitsForTheUpgradeOfTheNewHolder(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "nas-b", "nas-c")

@@ -74,9 +74,7 @@ func (s *Service) Others() ([]state.Peer, error) {
 }
 
 func (s *Service) othersOf(stored state.Owner) []state.Peer {
-	return slices.DeleteFunc(s.members(), func(p state.Peer) bool {
-		return !stored.Record.Endorses(p.ID) || slices.Contains(stored.Left, p.ID)
-	})
+	return slices.DeleteFunc(s.members(), func(p state.Peer) bool { return !stored.Has(p.ID) })
 }
 
 func (s *Service) members() (list []state.Peer) {
