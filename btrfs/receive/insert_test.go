@@ -14,8 +14,9 @@ func inserted(t *testing.T, snapshots []Received, i int, streamBytes int64) []Re
 	t.Helper()
 	next := snapshots[i]
 	id := btrfs.UUID{1, byte(len(snapshots)), byte(len(snapshots) >> 8)}
-	s := Received{Snapshot: id, Before: next.Snapshot, Parent: next.Snapshot, StreamBytes: streamBytes}
-	s.SizeBytes = next.SizeBytes + streamBytes
+	s := Received{
+		Snapshot: id, Before: next.Snapshot, Parent: next.Snapshot, StreamBytes: streamBytes, SizeBytes: next.SizeBytes + streamBytes,
+	}
 	if err := s.InsertInto(snapshots); err != nil {
 		t.Fatal(err)
 	}

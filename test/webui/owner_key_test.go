@@ -157,6 +157,7 @@ func TestOwnerKey_PublicRecordGrantsNothing(t *testing.T) {
 		}
 		wantOthers(b, a.Name)
 
+		wantCannotRun(b, friend, passphrase, problem.CodeNotOwned)
 		mustCall(b, passphrase, control.RouteAlertSnooze, control.SnoozeAlerts{Seconds: 60})
 		if requests := eventsOf(friend, "owner.request_received"); len(requests) > 0 {
 			a.T.Errorf("the friend has got %q", requests)

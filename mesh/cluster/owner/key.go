@@ -97,6 +97,13 @@ func (k *Key) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	if err := reply.refusal(k.key.ID()); err != nil {
 		return nil, err
 	}
+	stored, err := s.Stored()
+	if err != nil {
+		return nil, err
+	}
+	if !stored.Has(id) { // any member can show the public record
+		return nil, problem.Fail(problem.CodeNotOwned, "foreign", peer.Name)
+	}
 	var conn *tls.Conn
 	err = s.Contact.AskPeer(ctx, peer, func(ctx context.Context) error {
 		stream, err := s.Net.OpenOwner(ctx, id)
