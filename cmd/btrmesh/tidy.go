@@ -14,7 +14,7 @@ func tidyCommand() command {
 		help: commandDoc{
 			summary: "Delete what ended failovers have left on your appliances",
 			details: "It deletes the read-only shares that are live on another appliance again, with their local snapshots, and the " +
-				"replicas that carried shares back. It keeps whatever is pinned or mounted. " +
+				"replicas that were made of them. It keeps whatever is pinned or mounted. " +
 				"It deletes a share that may have the only copy of a file only if you name it.",
 			examples: []string{"sudo btrmesh tidy --dry-run"},
 		},

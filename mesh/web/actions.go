@@ -38,6 +38,7 @@ var actions = map[string]func(*Server, *http.Request) (*form.Form, error){
 	"claim":         (*Server).claimOwner,
 	"passphrase":    (*Server).changePassphrase,
 	"release-owner": (*Server).releaseOwner,
+	"protect-owned": (*Server).protectEverywhere,
 
 	"add-channel":      (*Server).addChannel,
 	"add-mail-channel": (*Server).addMailChannel,

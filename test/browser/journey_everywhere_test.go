@@ -47,14 +47,10 @@ func newOwnedMesh(t *testing.T) *ownedMesh {
 	m.waitForText("Tick “This appliance is mine” there")
 	openBrowserWith(t, hidden.chromiumOptions(t, "127.0.0.1"), m.c).joinAsMine(m.text("#line"), m.passphrase)
 
-	for _, source := range m.all() {
-		for _, holder := range m.all() {
-			if holder != source {
-				m.open("/on/" + source.Name + "/places?do=protect&to=" + holder.Name)
-				m.submit("Protect")
-			}
-		}
-	}
+	m.open("/policies")
+	m.click("Protect all your appliances…")
+	m.submit("Protect all")
+	m.waitForText("Also done on nas-b, nas-c")
 	m.wantCopying("second")
 	return m
 }

@@ -217,6 +217,50 @@ func TestEverywhere_Tidy(t *testing.T) {
 	})
 }
 
+func TestEverywhere_TidyReachesTheThirdHolder(t *testing.T) {
+	withOwnedMesh(t, func(m ownedMesh) {
+		a, b, c := m.a, m.b, m.c
+		meshtest.SmallShare(a)
+		a.Add("photos", b, 300)
+		a.Add("photos", c, 300)
+		time.Sleep(10 * time.Second)
+		a.HandOverAll(b)
+		b.Succeeds(b.TryFailover(a))
+		b.Add("photos", c, 300)
+		time.Sleep(time.Minute)
+		b.Write("photos", map[string]string{"new": "3"})
+		b.WantSynced()
+		c.WantReplicas("photos photos")
+		mustCall(a, m.passphrase, control.RouteTidy, control.Tidy{})
+		c.WantReplicas("photos photos") // the failover is open
+
+		b.HandOverAll(a)
+		a.Succeeds(a.TryFailback(b))
+		a.WantSynced()
+		mustCall(a, m.passphrase, control.RouteTidy, control.Tidy{})
+		c.WantReplicas("photos")
+		c.WantFile(c.NewestPath("photos@nas-a"), "new", "3")
+	})
+}
+
+func TestEverywhere_ProtectForm(t *testing.T) {
+	withOwnedMesh(t, func(m ownedMesh) {
+		meshtest.SmallShare(m.a)
+		m.b.NewShare("music", map[string]string{"song": "1"})
+		mustCall(m.a, "", control.RouteTrust, control.TrustAppliance{Appliance: m.friend.Name, Undo: true})
+		browser := logInWith(m.a, m.passphrase)
+		browser.WantText("/policies", "Protect all your appliances")
+		submit := func() { browser.Submit(browser.OpenForm("/policies?do=protect-owned")) }
+		m.whileOff(m.b, submit)
+		m.c.WantReplicas("photos")
+		submit()
+		time.Sleep(2 * time.Minute)
+		m.a.WantReplicas("music")
+		m.b.WantReplicas("photos")
+		m.c.WantReplicas("music photos")
+	})
+}
+
 func hasAlarmAbout(share string) func(*meshtest.Member) bool {
 	return func(m *meshtest.Member) bool {
 		would, err := control.Call(m.Ctx(), clientOf(m).On(m.Name), control.RouteAcknowledge, control.Acknowledge{DryRun: true})

@@ -20,7 +20,7 @@ import (
 	"btrmesh/mesh/facts/sharetree"
 )
 
-// Failovers deletes the shares that are live on another appliance again, and the replicas that carried shares back to this
+// Failovers deletes the shares that are live on another appliance again, and the replicas that their stand-ins have left on this
 // one. With names, it takes only those, and accepts that they may have files that exist nowhere else.
 func (svc *Service) Failovers(ctx context.Context, names []string, dry bool) (Result, error) {
 	return svc.accounted(ctx, dry, func(dry bool) (Result, error) { return svc.failovers(ctx, names, dry) })
@@ -65,7 +65,11 @@ func (svc *Service) failovers(ctx context.Context, names []string, dry bool) (Re
 
 func (svc *Service) checkNames(tree *sharetree.Tree, names []string) error {
 	for _, name := range names {
-		if len(sharetree.Select(tree.On(svc.Me), name)) == 0 {
+		isOfStandIn := func(c inventory.Copy) bool {
+			heir := tree.HeirOfCarrier(c)
+			return c.ID.Holder == svc.Me && heir != nil && heir.IsCalled(name)
+		}
+		if len(sharetree.Select(tree.On(svc.Me), name)) == 0 && !slices.ContainsFunc(tree.Copies(), isOfStandIn) {
 			return problem.Errorf(problem.CodeShareNotFound, "no share called %.80q has been copied from this appliance.", name).
 				Hint(hint.Tidy.Switch("--dry-run"))
 		}
@@ -228,7 +232,7 @@ func checkUnmounted(pool *pools.Pool, subvolumes []btrfs.Share) (reason, err err
 	return e, nil
 }
 
-// deleteCarriers deletes the replicas with which shares came back from their stand-ins.
+// deleteCarriers deletes the replicas of the stand-ins whose shares have gone home.
 func (j failoverJob) deleteCarriers(ctx context.Context, result *Result) error {
 	replicas, err := j.Inventory.ListInPools(ctx)
 	if err != nil {
@@ -250,8 +254,12 @@ func (j failoverJob) deleteCarriers(ctx context.Context, result *Result) error {
 		switch {
 		case item.Kept != nil:
 		case item.LastCopy && len(j.names) == 0:
+			sync := hint.Sync.Intro("if you have just failed back")
+			if heir.Appliance != j.Me {
+				sync = hint.Sync.On(j.Peers.NameOf(heir.Appliance)).Intro("if you have just failed back,")
+			}
 			item.Kept = problem.Errorf(problem.CodeSnapshotProtected, "it may have files that no other copy has.").
-				Hint(hint.Sync.Intro("if you have just failed back")).
+				Hint(sync).
 				Hint(hint.Tidy.For(heir.Operand()).Intro("to delete it anyway"))
 		case !j.dry:
 			deleted, err := j.deleteCopy(ctx, set, false)

@@ -32,20 +32,28 @@ func (l Link) hasYielded() bool {
 	return l.Phase == task.TargetPromoted || (replica.State == inventory.Promoted && l.TookOver != replica.Promotion.Subvolume)
 }
 
+func (s *Share) hasGoneHome() bool { return !s.Home.IsZero() && s.Role == shares.HandedOver }
+
 // Leftovers returns the whole shares of an appliance that have left for good, and are live on another. Some may have been
 // deleted. A share that waits for its failback is not among them.
 func (tree *Tree) Leftovers(on certs.ID) []*Share {
 	return Outermost(seq.Filter(tree.On(on), func(s *Share) bool {
-		hasGoneHome := !s.Home.IsZero() && s.Role == shares.HandedOver
 		isPartOfLiveShare := s.Parent != nil && !s.Parent.HasMoved()
-		return (hasGoneHome || s.Role == shares.Copy) && !isPartOfLiveShare && s.LiveTwin() != nil
+		return (s.hasGoneHome() || s.Role == shares.Copy) && !isPartOfLiveShare && s.LiveTwin() != nil
 	}))
 }
 
-// HeirOfCarrier returns the share to which c has carried the work of a stand-in back, or nil. That share is beside c, and in use.
+// HeirOfCarrier returns the share that has taken back the work of the stand-in that wrote c, or nil. That share is in use.
+// c has either carried the work to it, or has protected the stand-in on a third appliance.
 func (tree *Tree) HeirOfCarrier(c inventory.Copy) *Share {
-	if writer, _ := tree.Writer(c.Route()); writer.Phase.Runs() || c.ID.Source == c.ID.Holder || c.ShareID.IsZero() {
+	writer, _ := tree.Writer(c.Route())
+	if writer.Phase.Runs() || c.ID.Source == c.ID.Holder || c.ShareID.IsZero() {
 		return nil
+	}
+	if standIn := tree.Find(writer.Share); standIn != nil && standIn.hasGoneHome() && standIn.Home != c.ID.Holder {
+		if heir := standIn.LiveTwin(); heir != nil && heir.Appliance == standIn.Home {
+			return heir
+		}
 	}
 	for _, s := range tree.On(c.ID.Holder) {
 		tookOver := slices.ContainsFunc(s.Tasks, func(t inventory.Task) bool { return !t.TookOver.IsZero() })
