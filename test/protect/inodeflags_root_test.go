@@ -100,7 +100,7 @@ func TestRun_CopiesShareWithLockedTop(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestRun_ManyNoCOWFilesCostOnlyTheirChanges(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
 		t.Helper()

@@ -120,7 +120,7 @@ func TestTakeOver_NamesUnreadableFile(t *testing.T) {
 	})
 }
 
-//test:full
+//test:long
 func TestRun_PassesOverHundredsOfUnreadableFiles(t *testing.T) {
 	inPoolAndVault(t, func(t *testing.T, l placeLab) {
 		t.Helper()

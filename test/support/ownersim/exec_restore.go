@@ -81,6 +81,7 @@ func (s *sim) replaceLostFiles(share volume) {
 		payload := s.revisions[v.content].files[payloadFile]
 		switch {
 		case v.on.full:
+		case v.family == 0 && s.private[v.UUID]: // a write would make the policies copy the share
 		case v.family == 0:
 			s.fill(v, false)
 		case v.Files[payloadFile] != payload:
