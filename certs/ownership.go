@@ -34,6 +34,7 @@ type PublicOwnerKey struct {
 type Endorsement struct {
 	Appliance ID                          `cbor:"1,keyasint"`
 	Signature [ed25519.SignatureSize]byte `cbor:"2,keyasint"`
+	Replaces  ID                          `cbor:"3,keyasint,omitzero"` // the lost appliance whose place it takes, if any
 }
 
 func (k PublicOwnerKey) message() []byte {
@@ -41,7 +42,11 @@ func (k PublicOwnerKey) message() []byte {
 }
 
 func (e Endorsement) message() []byte {
-	return slices.Concat([]byte("btrmesh/owner/appliance/v1\x00"), e.Appliance[:])
+	message := slices.Concat([]byte("btrmesh/owner/appliance/v1\x00"), e.Appliance[:])
+	if !e.Replaces.IsZero() {
+		message = append(message, e.Replaces[:]...)
+	}
+	return message
 }
 
 func (k *OwnerKey) public() PublicOwnerKey {
@@ -100,13 +105,25 @@ func (o Ownership) Endorses(appliance ID) bool {
 
 // Endorse adds appliances. key must be the current one.
 func (o Ownership) Endorse(key *OwnerKey, appliances ...ID) Ownership {
-	var signed []Endorsement
 	for _, id := range appliances {
-		e := Endorsement{Appliance: id}
-		e.Signature = [ed25519.SignatureSize]byte(key.identity.Sign(e.message()))
-		signed = append(signed, e)
+		o = o.EndorseSuccessor(key, id, ID{})
 	}
-	return o.withEndorsements(signed)
+	return o
+}
+
+// EndorseSuccessor is like Endorse, for an appliance that takes the place of another. predecessor may be zero.
+func (o Ownership) EndorseSuccessor(key *OwnerKey, appliance, predecessor ID) Ownership {
+	e := Endorsement{Appliance: appliance, Replaces: predecessor}
+	e.Signature = [ed25519.SignatureSize]byte(key.identity.Sign(e.message()))
+	return o.withEndorsements([]Endorsement{e})
+}
+
+// PredecessorOf returns the appliance that another was endorsed to replace, or the zero ID.
+func (o Ownership) PredecessorOf(appliance ID) ID {
+	if i := slices.IndexFunc(o.Endorsements, func(e Endorsement) bool { return e.Appliance == appliance }); i >= 0 {
+		return o.Endorsements[i].Replaces
+	}
+	return ID{}
 }
 
 // withEndorsements adds those that the current key has signed.

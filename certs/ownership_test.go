@@ -108,3 +108,22 @@ func TestOwnership_Check(t *testing.T) {
 		}
 	}
 }
+
+func TestOwnership_PredecessorIsSigned(t *testing.T) {
+	_, key, err := NewOwnerKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	successor, lost := ID{1}, ID{2}
+	genuine := NewOwnership(key).EndorseSuccessor(key, successor, lost)
+	if got := NewOwnership(key).Merge(genuine).PredecessorOf(successor); got != lost {
+		t.Errorf("the predecessor is %s, want %s", got.Short(), lost.Short())
+	}
+	for _, claimed := range []ID{{}, {3}} {
+		forged := NewOwnership(key).EndorseSuccessor(key, successor, lost)
+		forged.Endorsements[0].Replaces = claimed
+		if NewOwnership(key).Merge(forged).Endorses(successor) {
+			t.Errorf("an endorsement was accepted with the predecessor %s", claimed.Short())
+		}
+	}
+}

@@ -86,7 +86,8 @@ func (s *session) succeed(code string) (inviter string, err error) {
 	lines := []string{"✓ " + claimed.Value.Appliance + " accepts the owner's passphrase."}
 	for _, other := range claimed.Value.Replaced {
 		if other.Error != nil {
-			lines = append(lines, "  "+other.Appliance+" has not passed on its copies yet: "+other.Error.Error()+" Repeat this command later.")
+			lines = append(lines, "  "+other.Appliance+" has not passed on its copies yet: "+other.Error.Error())
+			lines = append(lines, "  If it is off, it does so when it returns. Repeat this command then, for any share that only it has.")
 			continue
 		}
 		lines = append(lines, "✓ It also replaces "+other.Result.Appliance+" on "+other.Appliance+".")

@@ -90,7 +90,7 @@ func (a *API) Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.Ans
 	case wire.QueryLastRun:
 		return wire.Answer{}, a.svc.Failover.AnswerLastRun(ctx, peer, q.Body)
 	case wire.QueryOwner:
-		return a.Owner.Answer(peer, q.Body)
+		return a.Owner.Answer(ctx, peer, q.Body)
 	case wire.QueryGranted:
 		_, err := a.svc.Contact.InfoOf(ctx, state.Peer{ID: peer, Name: a.Peers.NameOf(peer)}) // ends the backoff of refused tasks
 		return wire.Answer{}, err

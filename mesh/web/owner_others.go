@@ -39,7 +39,7 @@ func withReplacements(result form.Outcome, claimed control.Owner) form.Outcome {
 		result.IsWarning = true
 		result.Details = append(result.Details,
 			phrase.Sprintf("%s has not passed on its copies yet: %s", p.Appliance, p.Error.Msg),
-			phrase.Sprintf("Once %s is back, choose “Name the successor” on its Places page.", p.Appliance))
+			phrase.Sprintf("If %s is off, it does so when it returns. Recover again then, for any share that only it has.", p.Appliance))
 	}
 	return result
 }

@@ -68,11 +68,16 @@ func (m *ownedMesh) asOwner(on *netlab.Appliance, args ...string) string {
 // paste runs the command that an output has printed.
 func (m *ownedMesh) paste(on *netlab.Appliance, output, command string, more ...string) {
 	m.T.Helper()
+	m.asOwner(on, append(printedCommand(m.T, output, command), more...)...)
+}
+
+func printedCommand(tb testing.TB, output, command string) []string {
+	tb.Helper()
 	match := regexp.MustCompile(`btrmesh (` + command + ` .*)`).FindStringSubmatch(output)
 	if match == nil {
-		m.T.Fatalf("no %q in:\n%s", command, output)
+		tb.Fatalf("no %q in:\n%s", command, output)
 	}
-	m.asOwner(on, append(strings.Fields(match[1]), more...)...)
+	return strings.Fields(match[1])
 }
 
 func (m *ownedMesh) saveVersion(version string) {
@@ -126,6 +131,34 @@ func (m *ownedMesh) wantCopying(version string) {
 
 //test:long
 func TestOwnedMesh_ReplaceDeadAppliance(t *testing.T) {
+	replaceDeadAppliance(t, func(m *ownedMesh, invite string) { m.paste(m.b, invite, "recover", "--yes") })
+}
+
+//test:long
+func TestOwnedMesh_ReplaceWhileAHolderIsOff(t *testing.T) {
+	replaceDeadAppliance(t, func(m *ownedMesh, invite string) {
+		m.c.Kill(syscall.SIGTERM)
+		line := append(printedCommand(t, invite, "recover"), "--yes", "--passphrase-file", m.passphraseFile)
+		if out, diag, _ := m.b.Run(line...); !strings.Contains(diag, "nas-c has not passed on its copies yet") {
+			t.Fatalf("recover does not name the holder that is off:\n%s%s", out, diag)
+		}
+		m.c.Start()
+		m.WaitFor("nas-c passes on its copy by itself", func() string {
+			status, _ := m.b.Overview()
+			for _, r := range netlab.Items[control.Replica](m.c, "replica", "list") {
+				if r.Share == "music" && r.SourceID.String() != status.Value.Node.ID {
+					return "it belongs to " + r.SourceID.String()
+				}
+			}
+			return ""
+		})
+		m.paste(m.b, invite, "recover", "--yes")
+	})
+}
+
+// replaceDeadAppliance checks that the successor of nas-b has its share and both histories, once takeOver has run with an invite.
+func replaceDeadAppliance(t *testing.T, takeOver func(m *ownedMesh, invite string)) {
+	t.Helper()
 	m := newOwnedMesh(t)
 	m.wantCopying("second")
 	history := map[*netlab.Appliance][]string{m.a: m.a.SnapshotNames("music@nas-b"), m.c: m.c.SnapshotNames("music@nas-b")}
@@ -136,7 +169,7 @@ func TestOwnedMesh_ReplaceDeadAppliance(t *testing.T) {
 	m.b.Start()
 
 	invite := m.asOwner(m.a, "appliance", "replace", "nas-b", "--no-wait", "--yes")
-	m.paste(m.b, invite, "recover", "--yes")
+	takeOver(m, invite)
 
 	m.b.WantInPool("music/version", "music second")
 	status, _ := m.b.Overview()

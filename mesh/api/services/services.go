@@ -159,6 +159,10 @@ func New(a Appliance) *Set {
 	})
 	s.Owner = owner.New(owner.Deps{
 		Identity: a.Identity, Name: a.Name, Store: a.Store, Peers: a.Peers, Net: a.Net, Contact: s.Contact, Log: a.Log, Now: a.Now,
+		Replace: func(ctx context.Context, lost, successor state.Peer) error {
+			_, err := s.Recovery.Replace(ctx, lost, successor, false) // it is built later
+			return err
+		},
 	})
 	s.Inventory = inventory.New(inventory.Deps{
 		Catalog: s.Catalog, Clock: s.Clock, Keys: a.Machine.Keys, StateDir: a.Machine.StateDir, Runs: a.Runs, Steps: a.Steps,

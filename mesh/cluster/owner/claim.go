@@ -3,6 +3,7 @@ package owner
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"btrmesh/certs"
@@ -29,7 +30,11 @@ func (s *Service) Claim(ctx context.Context, passphrase string, grant state.Gran
 	if err != nil {
 		return err
 	}
-	record = record.Endorse(key, s.Identity.ID())
+	me, err := state.Read(s.Store, (*state.Tx).Appliance)
+	if err != nil {
+		return fmt.Errorf("read appliance: %w", err)
+	}
+	record = record.EndorseSuccessor(key, s.Identity.ID(), me.Predecessor)
 	if !record.Endorses(s.Identity.ID()) {
 		return problem.Usage("this passphrase has claimed too many appliances. Change it, which forgets the removed ones.")
 	}
@@ -155,9 +160,10 @@ func (s *Service) ChangePassphrase(ctx context.Context, current *Key, show func(
 			return problem.Fail(problem.CodeWrongPassphrase, "here", s.Name())
 		}
 		others = s.othersOf(*o)
-		o.Record = o.Record.Succeed(current.key, next).Endorse(next, s.Identity.ID())
-		for _, p := range others {
-			o.Record = o.Record.Endorse(next, p.ID)
+		former := o.Record
+		o.Record = former.Succeed(current.key, next)
+		for _, p := range append([]state.Peer{{ID: s.Identity.ID()}}, others...) {
+			o.Record = o.Record.EndorseSuccessor(next, p.ID, former.PredecessorOf(p.ID))
 		}
 		return nil
 	})

@@ -102,7 +102,7 @@ func (s *Service) exchange(ctx context.Context, p state.Peer) Reply {
 		return err
 	})
 	if reply.Err == nil {
-		reply.Err = s.hear(p, reply.record)
+		reply.Err = s.hear(ctx, p, reply.record)
 	}
 	if reply.Err == nil {
 		s.mu.Lock()
@@ -121,12 +121,12 @@ func (s *Service) encodedRecord() ([]byte, error) {
 }
 
 // Answer answers a member's wire.QueryOwner.
-func (s *Service) Answer(peer certs.ID, body []byte) (wire.Answer, error) {
+func (s *Service) Answer(ctx context.Context, peer certs.ID, body []byte) (wire.Answer, error) {
 	record, err := wire.ParseBody[certs.Ownership](body)
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	if err := s.hear(state.Peer{ID: peer, Name: s.Peers.NameOf(peer)}, record); err != nil {
+	if err := s.hear(ctx, state.Peer{ID: peer, Name: s.Peers.NameOf(peer)}, record); err != nil {
 		return wire.Answer{}, err
 	}
 	body, err = s.encodedRecord()
@@ -144,33 +144,36 @@ func afterHearing(o state.Owner, member certs.ID, heard certs.Ownership) state.O
 	case !slices.Contains(o.Left, member):
 		o.Left = append(slices.Clone(o.Left), member)
 	}
-	if isEndorsed && !hasLeft && !slices.Contains(o.Welcomed, member) {
-		o.Welcomed = append(slices.Clone(o.Welcomed), member)
-	}
 	return o
+}
+
+func awaitsWelcome(o state.Owner, member certs.ID) bool {
+	return o.Has(member) && !slices.Contains(o.Welcomed, member)
 }
 
 // isNews reports whether afterHearing has changed anything.
 func isNews(before, after state.Owner) bool {
 	isSameRecord := after.Record.KeyID() == before.Record.KeyID() && slices.Equal(after.Record.Endorsements, before.Record.Endorsements)
-	return !isSameRecord || !slices.Equal(after.Left, before.Left) || !slices.Equal(after.Welcomed, before.Welcomed)
+	return !isSameRecord || !slices.Equal(after.Left, before.Left)
 }
 
 // hear stores the news in a member's record. Without news it writes nothing: any member may send a record, and the owner must
 // reach an appliance whose state disk is full.
-func (s *Service) hear(p state.Peer, heard certs.Ownership) error {
+func (s *Service) hear(ctx context.Context, p state.Peer, heard certs.Ownership) error {
 	stored, err := s.Stored()
 	if err != nil {
 		return err
 	}
-	if !isNews(stored, afterHearing(stored, p.ID, heard)) {
+	informed := afterHearing(stored, p.ID, heard)
+	mayWelcome := awaitsWelcome(informed, p.ID) && s.hasPassedOn(ctx, informed.Record.PredecessorOf(p.ID), p)
+	if !mayWelcome && !isNews(stored, informed) {
 		return nil
 	}
 	var granted state.Grant
 	err = s.change(func(tx *state.Tx, o *state.Owner) (err error) {
-		wasWelcomed := slices.Contains(o.Welcomed, p.ID)
 		*o = afterHearing(*o, p.ID, heard)
-		if !wasWelcomed && slices.Contains(o.Welcomed, p.ID) {
+		if mayWelcome && awaitsWelcome(*o, p.ID) {
+			o.Welcomed = append(slices.Clone(o.Welcomed), p.ID)
 			granted, err = s.welcome(tx, p, o.Grant)
 		}
 		return err
@@ -179,6 +182,21 @@ func (s *Service) hear(p state.Peer, heard certs.Ownership) error {
 		event.GrantGiven(p.Name, granted.PoolName, int64(granted.QuotaBytes)).Publish(s.Log)
 	}
 	return err
+}
+
+// hasPassedOn gives a successor the copies and tasks of its predecessor, which may be zero, and reports whether nothing is left to
+// give. With a grant before that, the successor would start new replicas, and the history would stay with the lost appliance.
+func (s *Service) hasPassedOn(ctx context.Context, predecessor certs.ID, successor state.Peer) bool {
+	isMember := slices.ContainsFunc(s.members(), func(m state.Peer) bool { return m.ID == predecessor })
+	if predecessor.IsZero() || predecessor == s.Identity.ID() || isMember { // only an inviter has named it
+		return true
+	}
+	lost := state.Peer{ID: predecessor, Name: s.Peers.NameOf(predecessor)}
+	if err := s.Replace(ctx, lost, successor); err != nil {
+		s.Log.Warn("successor not admitted", "peer", successor.Name, "err", err) // the next exchange tries again
+		return false
+	}
+	return true
 }
 
 // welcome trusts another appliance of the owner, and gives it the chosen pool. Earlier decisions about it stay.

@@ -7,6 +7,7 @@
 package owner
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -33,6 +34,8 @@ type Deps struct {
 	Contact  *contact.Service
 	Log      *slog.Logger
 	Now      func() time.Time // the wall clock
+	// Replace gives the local copies and tasks of a lost appliance to its successor. Repeating it changes nothing.
+	Replace func(ctx context.Context, lost, successor state.Peer) error
 }
 
 // Service keeps the ownership of this appliance. It is safe for concurrent use.
