@@ -15,7 +15,7 @@ import (
 
 // version is the release number, and is declared only here. The packages and the man page take it from the binary.
 // A packager can override it through the linker.
-var version = "1.3.0"
+var version = "2.0.0"
 
 const (
 	// maxVersionLength is the longest version, in bytes, that peers accept in a membership record.
@@ -23,7 +23,7 @@ const (
 	revisionLength   = 12
 )
 
-// buildVersion identifies this build to users and peers, for example "1.3.0+0123456789ab.dirty".
+// buildVersion identifies this build to users and peers, for example "2.0.0+0123456789ab.dirty".
 // A build without version control information has only the release number.
 func buildVersion() string {
 	var settings []debug.BuildSetting
