@@ -17,14 +17,17 @@ const (
 	oldestMinor = 3
 )
 
-// IsTooOld reports whether the version of a program names a release that cannot be a member. It ignores all that follows the minor
-// number. A version that does not begin with MAJOR.MINOR belongs to a development build, and is not too old.
-func IsTooOld(version string) bool {
-	var major, minor uint
-	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
+// IsTooOld reports whether the version of a program names a release that cannot be a member.
+func IsTooOld(version string) bool { return IsBefore(version, oldestMajor, oldestMinor) }
+
+// IsBefore reports whether the version of a program names a release before major.minor. It ignores all that follows the minor
+// number. A version that does not begin with MAJOR.MINOR belongs to a development build, which is before no release.
+func IsBefore(version string, major, minor uint) bool {
+	var itsMajor, itsMinor uint
+	if _, err := fmt.Sscanf(version, "%d.%d", &itsMajor, &itsMinor); err != nil {
 		return false
 	}
-	return major < oldestMajor || (major == oldestMajor && minor < oldestMinor)
+	return itsMajor < major || (itsMajor == major && itsMinor < minor)
 }
 
 // CheckPeer returns a *ProtocolError unless a program that speaks r can work with a peer that has announced theirs and version.

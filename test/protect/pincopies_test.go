@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/mesh"
 	"btrmesh/mesh/core/control"
 	"btrmesh/test/support/meshtest"
 )
@@ -50,6 +51,22 @@ func TestPin_ReachesADiskWhenItReturns(t *testing.T) {
 		r.PlugIn(r.Usb1)
 		time.Sleep(5 * time.Minute)
 		wantLatestPinnedIn(r.A, "tank", "usb1")
+	})
+}
+
+func TestPin_IsNotPromisedForATargetOfThePreviousRelease(t *testing.T) {
+	withHolders(t, func(f *meshtest.Cluster, a *meshtest.Member) {
+		old := f.Nodes[2]
+		old.Crash()
+		old.Configure = func(cfg *mesh.Config) { cfg.Version = "1.3.0+e39943f60123" }
+		old.Start()
+		time.Sleep(time.Minute)
+		protectTwice(a)
+		a.WantSynced()
+		change := pinLatest(a, control.PinSnapshot{Share: "photos"})
+		if !slices.Contains(change.PinnedIn, "nas-b:tank") || slices.Contains(change.PinnedIn, "nas-c:tank") {
+			t.Errorf("the pin is promised in %q, want nas-b but not nas-c", change.PinnedIn)
+		}
 	})
 }
 

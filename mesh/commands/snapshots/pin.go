@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/hint"
@@ -12,6 +11,7 @@ import (
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/facts/catalog"
 	"btrmesh/state"
+	"btrmesh/stream/wire"
 )
 
 // PinRequest asks for a pin on one snapshot.
@@ -85,7 +85,7 @@ func (svc *Service) carriesPins(t state.Task) bool {
 	if !t.Enabled || t.LocalOnly {
 		return false
 	}
-	return strings.TrimPrefix(svc.Peers.Get(t.Target).Info.Version, "v") != "1.3.0" // that release pins only new snapshots
+	return !wire.IsBefore(svc.Peers.Get(t.Target).Info.Version, 2, 0) // 1.3.0 pins only new snapshots
 }
 
 // Unpin removes all pins from a snapshot in the pool of s, and those that its parts got together with it. The places of
