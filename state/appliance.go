@@ -26,6 +26,7 @@ type Appliance struct {
 	ClockSteadySince time.Time `cbor:"31,keyasint,omitzero"` // the first reading after its last jump
 
 	ClockStepsBack []model.StepBack `cbor:"46,keyasint,omitzero"`
+	ClockGap       ClockGap         `cbor:"80,keyasint,omitzero"` // the last one, unless the clock has jumped otherwise since
 
 	RestoreTest RestoreTest `cbor:"32,keyasint,omitzero"` // the last one that succeeded, unless one has failed since
 	AlertTests  []AlertTest `cbor:"33,keyasint,omitzero"` // the channels that passed the last test
@@ -201,4 +202,10 @@ func (s *Store) ServiceOn() (bool, error) {
 		return false, err
 	}
 	return !me.ServiceOff, nil
+}
+
+// ClockGap is a period of several days that only the wall clock measured, because the machine was off or the clock jumped.
+type ClockGap struct {
+	End    time.Time     `cbor:"1,keyasint,omitzero"`
+	Length time.Duration `cbor:"2,keyasint,omitzero"`
 }

@@ -19,6 +19,7 @@ const (
 	maxGap          = 48 * time.Hour
 	maxConfirmedGap = 180 * 24 * time.Hour // if the clock of another member agrees
 	maxDisagreement = time.Hour
+	maxBetweenGaps  = 31 * 24 * time.Hour // for a gap to count as a repetition of the previous one
 )
 
 // maxStepsKept limits the stored steps back.
@@ -42,6 +43,7 @@ type Watch struct {
 	seenAt      time.Time // the monotonic time of that reading
 	steadySince time.Time
 	beforeGap   time.Time // steadySince before a gap that a member can still confirm; otherwise zero
+	lastGap     state.ClockGap
 
 	stepsBack []model.StepBack // replaced, but never modified
 }
@@ -73,6 +75,7 @@ func (w *Watch) restore() {
 	w.seenAt = time.Now()
 	w.steadySince = cmp.Or(me.ClockSteadySince, now)
 	w.stepsBack = me.ClockStepsBack
+	w.lastGap = me.ClockGap
 }
 
 // advance takes a reading. It also returns the size of a jump since the previous one, or zero.
@@ -83,16 +86,39 @@ func (w *Watch) advance() (reading model.Clock, jump time.Duration) {
 	unexplained := now.Sub(w.seen.Add(time.Since(w.seenAt)))
 	w.seen = now
 	w.seenAt = time.Now()
-	if unexplained < -maxStepBack || unexplained > maxGap {
-		jump = unexplained
-		w.stepsBack = w.stepsAfter(jump, now)
-		w.beforeGap = time.Time{}
-		if unexplained > 0 && unexplained <= maxConfirmedGap {
-			w.beforeGap = w.steadySince
-		}
-		w.steadySince = now
+	isUnusual := unexplained < -maxStepBack || unexplained > maxGap
+	if isUnusual {
+		jump = w.noteStep(unexplained, now)
 	}
 	return model.Clock{Now: now, SteadySince: w.steadySince, StepsBack: w.stepsBack}, jump
+}
+
+// noteStep records an unusual step that has led to the reading now. It returns the step if it is a jump, and zero if it is
+// believed. The caller holds mu.
+func (w *Watch) noteStep(step time.Duration, now time.Time) (jump time.Duration) {
+	previous := w.lastGap
+	isGap := step > 0 && step <= maxConfirmedGap
+	w.lastGap = state.ClockGap{}
+	if isGap {
+		w.lastGap = state.ClockGap{End: now, Length: step}
+	}
+	if isGap && repeats(w.lastGap, previous) {
+		return 0
+	}
+	w.stepsBack = w.stepsAfter(step, now)
+	w.beforeGap = time.Time{}
+	if isGap {
+		w.beforeGap = w.steadySince
+	}
+	w.steadySince = now
+	return step
+}
+
+// repeats reports whether gap follows previous closely, and is hardly longer. That is a machine which is switched off regularly, as
+// on weekends. Nothing would ever expire on it if each gap were a jump.
+func repeats(gap, previous state.ClockGap) bool {
+	between := gap.End.Add(-gap.Length).Sub(previous.End)
+	return between <= maxBetweenGaps && gap.Length <= previous.Length+maxGap
 }
 
 // stepsAfter returns the steps back as of a jump that has led to the reading now. The caller holds mu.
@@ -141,11 +167,12 @@ func (w *Watch) Save() error {
 
 func (w *Watch) put(tx *state.Tx) error {
 	w.mu.Lock()
-	seen, steadySince, stepsBack := w.seen, w.steadySince, w.stepsBack
+	seen, steadySince, stepsBack, lastGap := w.seen, w.steadySince, w.stepsBack, w.lastGap
 	w.mu.Unlock()
 	return tx.ChangeAppliance(func(me *state.Appliance) {
 		me.ClockSeen = seen
 		me.ClockSteadySince = steadySince
 		me.ClockStepsBack = stepsBack
+		me.ClockGap = lastGap
 	})
 }

@@ -2,6 +2,7 @@ package clock
 
 import (
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 
@@ -81,6 +82,37 @@ func TestWatch_MemberConfirmsOnlyAGapOfMonths(t *testing.T) {
 			m.restart()
 			if confirmed := m.Read().SteadySince.Sub(before).Abs() < time.Millisecond; confirmed != c.confirmed {
 				t.Errorf("%s: confirmed = %v", name, confirmed)
+			}
+		})
+	}
+}
+
+func TestWatch_BelievesAMachineThatIsSwitchedOffRegularly(t *testing.T) {
+	const week, weekend = 7 * day, 62 * time.Hour
+	nights := slices.Repeat([]time.Duration{day}, 60)
+	for name, c := range map[string]struct {
+		steps      []time.Duration // the daemon is stopped during each
+		wantSteady time.Duration
+	}{
+		"on once a week":         {slices.Repeat([]time.Duration{week}, 16), 15 * week},
+		"off on weekends":        {[]time.Duration{weekend, day, day, day, day, weekend + day, day}, weekend + 6*day},
+		"a much longer gap":      {[]time.Duration{week, week, 40 * day}, 0},
+		"regular again":          {[]time.Duration{week, 40 * day, week, week}, 2 * week},
+		"long after a holiday":   {slices.Concat([]time.Duration{30 * day}, nights, []time.Duration{20 * day}), 0},
+		"wrong, right and wrong": {[]time.Duration{30 * day, -30 * day, 30 * day}, 0},
+		"years, twice":           {[]time.Duration{365 * day, 365 * day}, 0},
+	} {
+		onMachine(t, func(m *machine) {
+			for _, step := range c.steps {
+				m.skew += step
+				m.restart()
+				if err := m.Save(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			now := m.Read()
+			if steady := now.Now.Sub(now.SteadySince).Round(time.Hour); steady != c.wantSteady {
+				t.Errorf("%s: steady for %v, want %v", name, steady, c.wantSteady)
 			}
 		})
 	}
