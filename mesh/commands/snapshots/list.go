@@ -112,7 +112,7 @@ func merge(lists [][]Snapshot) []Snapshot {
 				continue
 			}
 			counted := step{previous, s.Origin}
-			counts[counted] = cmp.Or(counts[counted], s.Changes)
+			counts[counted] = largerCount(counts[counted], s.Changes)
 			previous = s.Origin
 			if known, ok := combined[s.Origin]; ok {
 				known.Copies = append(known.Copies, s.Copies...)
@@ -132,6 +132,15 @@ func merge(lists [][]Snapshot) []Snapshot {
 	}
 	slices.Reverse(merged)
 	return append(merged, unidentified...)
+}
+
+// largerCount chooses between two counts of the same step, which may be nil. A place that ignores files counts too few.
+func largerCount(a, b *btrfs.Changes) *btrfs.Changes {
+	files := func(c *btrfs.Changes) int64 { return c.Added + c.Modified + c.Deleted }
+	if a == nil || (b != nil && files(b) > files(a)) {
+		return b
+	}
+	return a
 }
 
 func (svc *Service) listLocal(ctx context.Context, s Subject) ([]Snapshot, error) {

@@ -32,3 +32,15 @@ func TestMerge_CountsEachChangeOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestMerge_PrefersTheCountOfAWholeCopy(t *testing.T) {
+	counted := func(added int64) []Snapshot {
+		return []Snapshot{{Origin: btrfs.UUID{1}, Changes: &btrfs.Changes{Added: added}}}
+	}
+	filtered, whole := counted(0), counted(1)
+	for _, lists := range [][][]Snapshot{{filtered, whole}, {whole, filtered}} {
+		if got := merge(lists)[0].Changes.Added; got != 1 {
+			t.Errorf("%d files were added, want 1", got)
+		}
+	}
+}
