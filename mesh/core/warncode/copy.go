@@ -12,7 +12,6 @@ var (
 	ReplicaIncomplete      = declare("replica.incomplete", "no task sends a nested subvolume to that place", Degraded, Note)
 	ReplicaUnverified      = declare("replica.unverified", "a copy has not been verified as its settings require", Note)
 	ReplicaSnapshotAltered = declare("replica.snapshot_spoilt", "an older snapshot of a replica has changed", Note)
-	RestoreUntested        = declare("restore.untested", "the last test restore was long ago", Degraded)
 	RestoreTestFailed      = declare("restore.test_failed", "a copy failed the test restore of a file", Degraded)
 	RecoveryTestFailed     = declare("recovery.test_failed", "a place failed the test of a recovery", Degraded)
 	KeysExposed            = declare("keys.exposed", "unencrypted copies include the keys of this appliance", Degraded)

@@ -100,26 +100,6 @@ func (svc *Service) rejections() (list []control.Condition) {
 	return list
 }
 
-// restoreTestInterval is the time after a test restore at which the next one is due.
-const restoreTestInterval = 90 * 24 * time.Hour
-
-// restoreTestOverdue warns if the last test restore of any replica is too old. It does not warn if
-// there never was one.
-func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Condition) {
-	var last time.Time
-	for _, r := range all {
-		if r.RestoredAt.After(last) {
-			last = r.RestoredAt
-		}
-	}
-	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
-		list = append(list, apiview.Condition(warncode.RestoreUntested, "",
-			hint.List{hint.ReplicaList, hint.Restore.ForBlank("REPLICA").Switch("--test")},
-			"The last test restore was %s.", quantity.Ago(now.Sub(last))))
-	}
-	return list
-}
-
 // restoreTestFailed reports the test restore that a copy failed, if there is one.
 func restoreTestFailed(test state.RestoreTest) []control.Condition {
 	if test.Path == "" {
@@ -129,17 +109,13 @@ func restoreTestFailed(test state.RestoreTest) []control.Condition {
 		"the copy on %s failed the test restore of %s. Repair that copy there, and repeat the test.", test.Location, shell.Plain(test.Path))}
 }
 
-// restoreTests reports a failed test restore, and reminds the operator to test a restore.
+// restoreTests reports a failed test restore.
 func (svc *Service) restoreTests() []control.Condition {
-	all, err := state.Read(svc.Store, (*state.Tx).Replicas)
-	if err != nil {
-		svc.Log.Error("replicas not read", "err", err)
-	}
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err != nil {
 		svc.Log.Error("appliance not read", "err", err)
 	}
-	return append(restoreTestFailed(me.FailedRestoreTest), restoreTestOverdue(all, svc.Now())...)
+	return restoreTestFailed(me.FailedRestoreTest)
 }
 
 // maxClockOffset is the clock difference that causes a warning, because it shifts task windows

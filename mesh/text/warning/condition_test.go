@@ -10,7 +10,6 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/mesh/core/control"
 	"btrmesh/mesh/core/warncode"
-	"btrmesh/state"
 )
 
 // lateTask returns a task that is late for the given reason.
@@ -78,24 +77,6 @@ func TestWatched_ReportsBeginAndEnd(t *testing.T) {
 	}
 	if begun, over := w.update([]control.Condition{two}, later); len(begun) != 0 || len(over) != 1 || over[0].Subject != "x" {
 		t.Errorf("in the end %+v began and %+v ended", begun, over)
-	}
-}
-
-func TestRestoreTestOverdue(t *testing.T) {
-	now := time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC)
-	tested := func(days ...int) (all []state.Replica) {
-		for _, d := range days {
-			all = append(all, state.Replica{RestoredAt: now.AddDate(0, 0, -d)})
-		}
-		return append(all, state.Replica{})
-	}
-	for _, c := range []struct {
-		all       []state.Replica
-		published bool
-	}{{tested(), false}, {tested(100, 10), false}, {tested(100, 200), true}} {
-		if got := restoreTestOverdue(c.all, now); (len(got) == 1) != c.published {
-			t.Errorf("%+v: %+v", c.all, got)
-		}
 	}
 }
 
