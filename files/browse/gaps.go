@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/step"
 )
 
 // A location that was not searched is always reported. It makes an answer incomplete only if it may have a
@@ -190,7 +191,8 @@ func (h *history) explain(err error) *problem.Error {
 
 // notEverywhere replaces an error that would claim that something does not exist.
 func notEverywhere(missing string) *problem.Error {
-	return problem.Errorf(problem.CodePeerUnreachable, "%s was not found, and not every place could be searched.", missing)
+	return problem.Errorf(problem.CodePeerUnreachable, "%s was not found, and not every place could be searched.", missing).
+		Hint(step.SeeAbsentPlaces())
 }
 
 // silences lists the places that were not searched for the path or for a subvolume below it.

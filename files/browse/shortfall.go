@@ -5,6 +5,7 @@ import (
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
+	"btrmesh/internal/step"
 )
 
 const repeatLater = "repeat the command once every place is available again"
@@ -43,6 +44,9 @@ func (r *restoring) shortfall(tense string) error {
 			Hint(hint.FileVersions.For(r.history.subject()).Remark("once every place is available again"))
 	default:
 		return nil
+	}
+	if isUncertain {
+		e = e.Hint(step.SeeAbsentPlaces())
 	}
 	for _, warning := range r.status.Warnings {
 		e = e.Fact("warning: %s", warning)

@@ -7,6 +7,11 @@ func GivingUpShares(lastResort hint.Hint) hint.Hint {
 	return lastResort.AsLastResort().Intro("if it will not return and you do not need its shares,")
 }
 
+// SeeAbsentPlaces ends an error that waits for a place. Status knows why each is absent, and how to give it up.
+func SeeAbsentPlaces() hint.Hint {
+	return hint.Status.Remark("shows how to bring a place back, or to give it up")
+}
+
 // ForgetPool gives up a disk. place is POOL or APPLIANCE:POOL.
 func ForgetPool(place string) hint.Hint { return hint.PoolForget.For(place).AsLastResort() }
 

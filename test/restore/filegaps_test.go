@@ -50,7 +50,7 @@ func TestFile_NeverPassesOffOlderVersionAsNewest(t *testing.T) {
 		wantNewestFile(a, "photos/one", "latest", "6")
 
 		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/later"})
-		meshtest.WantError(a.T, err, problem.CodePeerUnreachable, "not every place", "nas-b")
+		meshtest.WantError(a.T, err, problem.CodePeerUnreachable, "not every place", "nas-b", "btrmesh status")
 		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/later", At: pinned})
 		meshtest.WantCode(a.T, err, problem.CodeFileNotFound)
 
@@ -121,7 +121,7 @@ func TestFile_PlaceOfArchivedTaskIsOnlyNamed(t *testing.T) {
 		wantExcusedGap(a, "photos/draft", "tank")
 		wantNewestFile(a, "photos/draft", "", "0")
 		_, err = a.RestoredFile(fileapi.RestoreFile{Path: "photos/later"})
-		meshtest.WantError(a.T, err, problem.CodePeerUnreachable, "not every place", "nas-b")
+		meshtest.WantError(a.T, err, problem.CodePeerUnreachable, "not every place", "nas-b", "btrmesh status")
 	})
 }
 

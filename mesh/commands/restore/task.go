@@ -11,6 +11,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/step"
 	"btrmesh/mesh/core/finding"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/facts/catalog"
@@ -133,7 +134,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		e := problem.Errorf(problem.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
 			req.As, phrase.Snapshot(result.Root.Name))
 		fix := hint.SnapshotList.For(t.Name).Remark("once it is available again")
-		return result.outcome(), WithGaps(e, result.Plan.Gaps).Hint(fix)
+		return result.outcome(), WithGaps(e, result.Plan.Gaps).Hint(fix).Hint(step.SeeAbsentPlaces())
 	}
 	return result.outcome(), nil
 }

@@ -220,7 +220,7 @@ func (p *Set) Of(id btrfs.UUID, name string) View {
 	})
 	if i < 0 {
 		v := View{Name: name, UUID: id}
-		return v.Absent("its file system, "+id.String()+", is not a local pool", hint.PoolList)
+		return v.Absent("its disk is not mounted; plug it in and mount it", hint.PoolList)
 	}
 	return list[i]
 }
