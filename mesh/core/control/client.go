@@ -150,6 +150,10 @@ func (c *Client) send(ctx context.Context, method, pattern string, req any) (io.
 	if err != nil {
 		return nil, c.explain(ctx, err)
 	}
+	if resp.StatusCode == http.StatusRequestHeaderFieldsTooLarge { // net/http answers that itself, in plain text
+		_ = resp.Body.Close() // it was only read
+		return nil, problem.Errorf(problem.CodeUsage, "the request is too long; its words and paths may have %d KiB together.", maxHeaderBytes>>10)
+	}
 	return resp.Body, nil
 }
 

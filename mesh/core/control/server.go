@@ -20,6 +20,9 @@ import (
 // maxClients bounds the connections served at a time; more wait to be accepted.
 const maxClients = 64
 
+// maxHeaderBytes limits the headers of a request together with its query.
+const maxHeaderBytes = 16 << 10
+
 // Timeouts for reading a request, one write, an idle connection and a graceful shutdown.
 const (
 	readLimit  = 5 * time.Second
@@ -82,7 +85,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		Handler:        s,
 		ReadTimeout:    readLimit,
 		IdleTimeout:    idleLimit,
-		MaxHeaderBytes: 16 << 10,
+		MaxHeaderBytes: maxHeaderBytes,
 		ErrorLog:       slog.NewLogLogger(s.opts.Log.Handler(), slog.LevelWarn),
 		BaseContext:    func(net.Listener) context.Context { return ctx },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {

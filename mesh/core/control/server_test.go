@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"btrmesh/files/fileapi"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/control"
 )
@@ -147,6 +148,14 @@ func TestServer_UnknownRoute(t *testing.T) {
 	c := serve(t, control.Change, func(*control.Server) {})
 	_, err := control.Call(t.Context(), c, control.RouteVersion, control.None{})
 	wantCode(t, err, problem.CodeNoSuchRequest)
+}
+
+func TestClient_ExplainsThatARequestIsTooLong(t *testing.T) {
+	c := serve(t, control.Change, func(*control.Server) {})
+	_, err := control.Call(t.Context(), c, control.RouteFileFind, fileapi.FindFiles{Pattern: strings.Repeat("x", 100_000)})
+	if e := wantCode(t, err, problem.CodeUsage); !strings.Contains(e.Msg.String(), "too long") {
+		t.Errorf("the error is %q", e.Msg)
+	}
 }
 
 func TestClient_ReceivesCompleteError(t *testing.T) {
