@@ -212,6 +212,7 @@ func TestOpen_KeepsCopyOfReleasedStore(t *testing.T) {
 	}
 }
 
+//test:full
 func TestOpen_ReleasedStoreAfterAKill(t *testing.T) {
 	for _, release := range append(slices.Clip(releases), "both") {
 		t.Run(release, func(t *testing.T) {

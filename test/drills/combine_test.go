@@ -95,9 +95,9 @@ func coveredPairs(drills []combination) map[combination]bool {
 
 // longDrills returns the drills that run neither by default nor in a full run.
 func longDrills() []combination {
-	return slices.DeleteFunc(combine(), func(c combination) bool {
-		return slices.Contains(defaultDrills, c) || slices.Contains(fullDrills, c)
-	})
+	chosen := slices.Concat(defaultDrills, fullDrills, chosenLongDrills)
+	others := slices.DeleteFunc(combine(), func(c combination) bool { return slices.Contains(chosen, c) })
+	return slices.Concat(chosenLongDrills, others)
 }
 
 func allDrills() []combination { return slices.Concat(defaultDrills, fullDrills, longDrills()) }

@@ -95,7 +95,7 @@ func wantRecovered(t *testing.T, pool string, atLeast transferCounts) {
 	server.run("pg_ctl", "--mode=immediate", "--wait", "stop")
 }
 
-//test:full
+//test:long
 func TestApplications_BusyDatabasesSurviveARecovery(t *testing.T) {
 	l := lab.NewWithPoolSize(t, 1<<30, "nas-a", "nas-b", "nas-c", "nas-d")
 	a, b, fromVault, fromPool := l.Nodes[0], l.Nodes[1], l.Nodes[2], l.Nodes[3]

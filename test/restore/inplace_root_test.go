@@ -130,7 +130,7 @@ func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	}
 }
 
-//test:full
+//test:long
 func TestFailback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 	t.Parallel()
 	a, b, mount := newInPlaceLab(t)

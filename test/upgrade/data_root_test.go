@@ -244,7 +244,7 @@ func (h markedHistory) upgradeOneByOne(l *lab.Lab) {
 func TestUpgrade_UsesStoredData(t *testing.T) {
 	t.Parallel()
 	for _, s := range lab.ReadScripts(t, "upgrade/*") {
-		for _, old := range lab.ReleasesSince(t, s.Since) {
+		for _, old := range lab.EndsUnlessLong(lab.ReleasesSince(t, s.Since)) {
 			t.Run(s.Name+"/"+old.Commit, func(t *testing.T) {
 				t.Parallel()
 				p := lab.NewPlayer(t, s, old.Binary(t))

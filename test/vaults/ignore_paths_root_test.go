@@ -257,7 +257,7 @@ func ignoreManyInParts(a ignoring) {
 	a.Must("sync")
 }
 
-//test:full
+//test:long
 func TestIgnore_ListOf500Patterns(t *testing.T) {
 	t.Parallel()
 	l := lab.New(t, "nas-a", "spare")

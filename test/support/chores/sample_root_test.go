@@ -93,7 +93,7 @@ func shell(t *testing.T, dir, script string) {
 	}
 }
 
-//test:full
+//test:long
 func TestSampleChanges_HousekeepingIsNoEvidence(t *testing.T) {
 	d := newDisk(t)
 	for _, chore := range chores.Housekeeping() {

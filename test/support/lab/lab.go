@@ -244,7 +244,7 @@ func (a *Appliance) Eventually(limit time.Duration, what string, is func() bool)
 }
 
 func pollInterval(start time.Time) time.Duration {
-	return min(50*time.Millisecond+time.Since(start)/10, 300*time.Millisecond)
+	return min(50*time.Millisecond+time.Since(start)/10, time.Second)
 }
 
 // Pair pairs b with a, and lets a write into b's pool.

@@ -45,10 +45,16 @@ func NewestUnlessLong(releases []Release) []Release {
 	return testtier.Choose(releases[len(releases)-1:], releases)
 }
 
-// ForReleasesSince runs a parallel subtest for a release and for each later one.
+// EndsUnlessLong returns all given releases under test/run -long, and otherwise the oldest and the newest. The data of the
+// oldest passes through every migration.
+func EndsUnlessLong(releases []Release) []Release {
+	return testtier.Choose(slices.Compact([]Release{releases[0], releases[len(releases)-1]}), releases)
+}
+
+// ForReleasesSince runs a parallel subtest for a release and the later ones, as [EndsUnlessLong] selects them.
 func ForReleasesSince(t *testing.T, first Release, test func(*testing.T, Release)) {
 	t.Helper()
-	for _, r := range ReleasesSince(t, first.Commit) {
+	for _, r := range EndsUnlessLong(ReleasesSince(t, first.Commit)) {
 		t.Run(r.Commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
