@@ -51,6 +51,12 @@ func hasCode(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, failed.code)
 }
 
+// isNotImplemented reports whether the server lacks a feature. Not every server sends an error document for that.
+func isNotImplemented(err error) bool {
+	failed, ok := errors.AsType[*failure](err)
+	return ok && (failed.code == "NotImplemented" || failed.status == http.StatusNotImplemented)
+}
+
 // isAbsentSetting reports whether a server says, without an error document, that a bucket lacks a setting. Garage does so.
 func isAbsentSetting(err error) bool {
 	failed, ok := errors.AsType[*failure](err)

@@ -59,7 +59,8 @@ type timeline struct {
 	idsAreTime bool // see timeInVersionID
 }
 
-// timelineAt fails with ErrNoVaultThen unless the config file existed at the given time.
+// timelineAt fails with ErrNotVersioned if the server lists no versions, and with ErrNoVaultThen unless the config file existed at
+// the given time.
 func (b *Bucket) timelineAt(ctx context.Context, at time.Time) (timeline, error) {
 	line := timeline{bucket: b, at: at, idsAreTime: true}
 	// One ID could look like a time by chance, but not those of all these files.
@@ -69,6 +70,9 @@ func (b *Bucket) timelineAt(ctx context.Context, at time.Time) (timeline, error)
 			line.idsAreTime = line.idsAreTime && (isTime || info.VersionID == "null")
 			return nil
 		})
+		if isNotImplemented(err) {
+			return timeline{}, ErrNotVersioned
+		}
 		if err != nil {
 			return timeline{}, err
 		}

@@ -128,6 +128,10 @@ func (b *Bucket) Protection(ctx context.Context) (Protection, error) {
 	p.CanDeleteVersions = Unknown
 	if p.Versioning == VersioningEnabled || p.Versioning == VersioningUnknown {
 		p.CanDeleteVersions, err = b.canDeleteVersions(ctx, p.Lock)
+		if errors.Is(err, ErrNotVersioned) {
+			p.Versioning = VersioningOff
+			err = b.hideProbe(ctx)
+		}
 		if err != nil {
 			return Protection{}, err
 		}
@@ -145,7 +149,7 @@ func (b *Bucket) versioning(ctx context.Context) (Versioning, error) {
 		return err
 	})
 	switch {
-	case err != nil && !hasCode(err, "NotImplemented"):
+	case err != nil && !isNotImplemented(err):
 		return VersioningUnknown, err
 	case config.Enabled():
 		return VersioningEnabled, nil
@@ -164,7 +168,7 @@ func (b *Bucket) defaultLock(ctx context.Context) (lock LockMode, days int, err 
 		_, mode, period, unit, err = b.client.GetObjectLockConfig(ctx, b.location.Bucket)
 		return err
 	})
-	if err != nil && !hasCode(err, "ObjectLockConfigurationNotFoundError", "NoSuchObjectLockConfiguration", "NotImplemented") {
+	if err != nil && !isNotImplemented(err) && !hasCode(err, "ObjectLockConfigurationNotFoundError", "NoSuchObjectLockConfiguration") {
 		return LockUnknown, 0, err
 	}
 	if mode == nil || !mode.IsValid() || period == nil || *period == 0 {
@@ -197,7 +201,7 @@ func (b *Bucket) lifecycle(ctx context.Context) (Lifecycle, error) {
 	switch {
 	case hasCode(err, "NoSuchLifecycleConfiguration"), isAbsentSetting(err):
 		return Lifecycle{IsKnown: true}, nil
-	case hasCode(err, "NotImplemented"): // the provider may have rules of its own kind
+	case isNotImplemented(err): // the provider may have rules of its own kind
 		return Lifecycle{}, nil
 	case err != nil:
 		return Lifecycle{}, err
@@ -256,6 +260,7 @@ func (b *Bucket) hideProbe(ctx context.Context) error {
 	return err
 }
 
+// canDeleteVersions fails with ErrNotVersioned if the server accepts no version ID, although it has returned one. Cloudflare R2 does so.
 func (b *Bucket) canDeleteVersions(ctx context.Context, lock LockMode) (Answer, error) {
 	probe, err := b.putProbe(ctx)
 	if isUnanswered(err) || errors.Is(err, backend.ErrFull) {
@@ -272,6 +277,9 @@ func (b *Bucket) canDeleteVersions(ctx context.Context, lock LockMode) (Answer, 
 		return isUnanswered(err) || hasCode(err, "InvalidRequest", "InvalidArgument", "ObjectLocked")
 	}
 	err = b.remove(ctx, probePath, minio.RemoveObjectOptions{VersionID: probe.version})
+	if isNotImplemented(err) {
+		return Unknown, ErrNotVersioned
+	}
 	if isRefused(err) && lock != LockNone {
 		err = b.remove(ctx, probePath, minio.RemoveObjectOptions{VersionID: probe.version, GovernanceBypass: true})
 	}

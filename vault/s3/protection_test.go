@@ -176,3 +176,35 @@ func TestRenewLocks(t *testing.T) {
 		})
 	})
 }
+
+// Cloudflare R2 returns a version ID for each upload, but accepts none. A token for one bucket may not read its settings.
+func TestProtection_VersionIDsNotImplemented(t *testing.T) {
+	for name, notImplemented := range map[string]s3test.Fault{
+		"Document": s3test.Refuse(http.StatusNotImplemented, "NotImplemented", "versionId not implemented"),
+		"Bare":     func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { w.WriteHeader(http.StatusNotImplemented) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, bucket := startInMemory(t, versioned)
+				smallVault().save(t, bucket)
+				server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+					switch query := r.URL.Query(); {
+					case query.Has("versionId"), query.Has("versions"):
+						notImplemented(w, r, next)
+					case query.Has("versioning"), query.Has("object-lock"), query.Has("lifecycle"):
+						s3test.Refuse(http.StatusForbidden, "AccessDenied", "")(w, r, next)
+					default:
+						next.ServeHTTP(w, r)
+					}
+				})
+				expectReason(t, bucket, false, s3.ReasonVersioningOff)
+				_, err := server.Admin(t).StatObject(t.Context(), server.Location.Bucket, "vault/btrmesh-probe", minio.StatObjectOptions{})
+				if minio.ToErrorResponse(err).StatusCode != http.StatusNotFound {
+					t.Errorf("the probe remains: %v", err)
+				}
+				_, err = bucket.AsOf(t.Context(), moment())
+				expectError(t, err, s3.ErrNotVersioned, "")
+			})
+		})
+	}
+}
