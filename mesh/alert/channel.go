@@ -96,7 +96,7 @@ func (o outcomes) err() error {
 	return errors.New(strings.Join(failures, "; "))
 }
 
-func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
+func oneLine(err error) string { return plainLine(err.Error()) }
 
 func (c Config) checkCommand() error {
 	if _, err := exec.LookPath(c.Command); err != nil {
@@ -118,20 +118,4 @@ func (c Config) command(ctx context.Context, m Message) error {
 		return fmt.Errorf("%w: %.200s", err, output)
 	}
 	return nil
-}
-
-// redact returns the text of err without the secrets, which a server may have repeated in its reply.
-// The result does not wrap err, so callers cannot recover them.
-func redact(err error, secrets ...string) error {
-	if err == nil {
-		return nil
-	}
-	var pairs []string
-	for _, secret := range secrets {
-		if secret != "" {
-			quoted := strconv.Quote(secret)
-			pairs = append(pairs, secret, "***", quoted[1:len(quoted)-1], "***")
-		}
-	}
-	return errors.New(strings.NewReplacer(pairs...).Replace(err.Error()))
 }

@@ -64,6 +64,9 @@ func (c *courier) run(ctx context.Context, p pass) report {
 			if !resolvesOwnWarning {
 				r = report{attempted: true, err: cmp.Or(err, r.err)}
 			}
+			if errors.As(err, new(*busyError)) { // some services ban a sender that carries on
+				return r
+			}
 		}
 	}
 	return r
@@ -102,12 +105,13 @@ func (c *courier) deliver(ctx context.Context, p pass, b batch) error {
 	return nil
 }
 
-// send repeats m for as long as the server asks for pauses that end before the deadline.
+// send repeats m for as long as the server asks for pauses that end before the deadline. A pause of unknown length
+// lasts until the next pass.
 func (c *courier) send(ctx context.Context, m Message, deadline time.Time) error {
 	for {
 		err := c.channel.deliver(ctx, m)
 		busy, isBusy := errors.AsType[*busyError](err)
-		if !isBusy {
+		if !isBusy || busy.retryAfter == 0 {
 			return err
 		}
 		c.notBefore = time.Now().Add(busy.retryAfter)

@@ -15,6 +15,13 @@ var (
 
 func isDiscord(u *url.URL) bool { return discordHost.MatchString(u.Hostname()) }
 
+// discordPayload is like jsonPayload, and asks Discord to answer only after it has saved the message. Otherwise it reports no failure.
+func discordPayload[T any](value T) (payload, error) {
+	p, err := jsonPayload(value)
+	p.query = url.Values{"wait": {"true"}}
+	return p, err
+}
+
 // discordText is like chatText, in Markdown that displays the title and the hints unchanged.
 func (m Message) discordText() string { return m.fit(escapeMarkdown, codeBlock) }
 

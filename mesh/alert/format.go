@@ -45,7 +45,7 @@ func (m Message) heading() string { return "btrmesh on " + m.Appliance }
 
 func jsonPayload[T any](value T) (payload, error) {
 	body, err := json.Marshal(value)
-	return payload{http.Header{"Content-Type": {"application/json"}}, body}, err
+	return payload{header: http.Header{"Content-Type": {"application/json"}}, body: body}, err
 }
 
 // encodeWebhook adds the chat text to m, in the fields that Discord and Gotify display. Slack
@@ -54,15 +54,16 @@ func encodeWebhook(u *url.URL, m Message) (payload, error) {
 	if strings.EqualFold(u.Hostname(), "hooks.slack.com") && strings.HasPrefix(u.Path, "/services/") {
 		return encodeSlack(u, m)
 	}
-	content := m.chatText()
-	if isDiscord(u) {
-		content = m.discordText()
-	}
-	return jsonPayload(struct {
+	body := struct {
 		Message
 		discordMessage
 		FullText string `json:"message"`
-	}{m, discordMessage{Content: content}, m.chatText()})
+	}{m, discordMessage{Content: m.chatText()}, m.chatText()}
+	if isDiscord(u) {
+		body.Content = m.discordText()
+		return discordPayload(body)
+	}
+	return jsonPayload(body)
 }
 
 func encodeNtfy(_ *url.URL, m Message) (payload, error) {
@@ -74,7 +75,7 @@ func encodeNtfy(_ *url.URL, m Message) (payload, error) {
 	if m.Link != "" {
 		header.Set("Click", m.Link)
 	}
-	return payload{header, []byte(m.chatText())}, nil
+	return payload{header: header, body: []byte(m.chatText())}, nil
 }
 
 func encodeGotify(_ *url.URL, m Message) (payload, error) {
@@ -107,7 +108,7 @@ type discordMessage struct {
 }
 
 func encodeDiscord(_ *url.URL, m Message) (payload, error) {
-	return jsonPayload(discordMessage{Content: m.discordText()})
+	return discordPayload(discordMessage{Content: m.discordText()})
 }
 
 func encodeTelegram(u *url.URL, m Message) (payload, error) {

@@ -22,6 +22,9 @@ func TestDiscord_KeepsTextLiteral(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if waits := p.query.Get("wait") == "true"; waits != (c.want == markdown) {
+			t.Errorf("%s: got the parameters %v", c.host, p.query)
+		}
 		var got discordMessage
 		if err := json.Unmarshal(p.body, &got); err != nil || got.Content != c.want {
 			t.Errorf("%s: got %q, %v; want %q", c.host, got.Content, err, c.want)

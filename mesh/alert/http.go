@@ -48,6 +48,7 @@ func (c Config) heartbeats() []channel {
 type payload struct {
 	header http.Header
 	body   []byte
+	query  url.Values // overrides parameters of the URL
 }
 
 // request sends p and returns the start of the reply. Its errors omit the URL.
@@ -61,6 +62,11 @@ func (c Config) request(ctx context.Context, method string, u *url.URL, p payloa
 		return "", withoutURL(err, u)
 	}
 	maps.Copy(r.Header, p.header)
+	if len(p.query) > 0 {
+		query := r.URL.Query()
+		maps.Copy(query, p.query)
+		r.URL.RawQuery = query.Encode()
+	}
 	client := http.Client{
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true},
 		CheckRedirect: checkRedirect,
@@ -69,11 +75,12 @@ func (c Config) request(ctx context.Context, method string, u *url.URL, p payloa
 	if err != nil {
 		return "", withoutURL(err, u)
 	}
-	defer response.Body.Close() //nolint:errcheck // only read
+	defer response.Body.Close()                                            //nolint:errcheck // only read
+	reply, err := io.ReadAll(io.LimitReader(response.Body, maxReplyBytes)) // the status alone decides the outcome
 	if response.StatusCode >= http.StatusMultipleChoices {
-		return "", refusal(response, time.Now())
+		isCut := err != nil || len(reply) == maxReplyBytes
+		return "", refusal(response, quoteReply(string(reply), isCut, u), time.Now())
 	}
-	reply, _ := io.ReadAll(io.LimitReader(response.Body, maxReplyBytes)) // the status has confirmed the delivery
 	return string(reply), nil
 }
 

@@ -15,9 +15,9 @@ func TestParseRetryAfter(t *testing.T) {
 		"-5":    minRetryAfter,
 		"86400": maxRetryAfter,
 		"1e300": maxRetryAfter,
-		"NaN":   defaultRetryAfter,
-		"soon":  defaultRetryAfter,
-		"":      defaultRetryAfter,
+		"NaN":   0,
+		"soon":  0,
+		"":      0,
 
 		now.Add(time.Minute).Format(http.TimeFormat):  time.Minute,
 		now.AddDate(5, 0, 0).Format(http.TimeFormat):  maxRetryAfter,
