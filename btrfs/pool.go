@@ -92,7 +92,9 @@ func (p *Pool) ReadOnly() bool {
 }
 
 // sysfsDir returns the directory in which the kernel describes the mounted file system.
-func (p *Pool) sysfsDir() string { return "/sys/fs/btrfs/" + p.fsid.String() }
+func (p *Pool) sysfsDir() string { return sysfsDirOf(p.fsid) }
+
+func sysfsDirOf(fsid UUID) string { return "/sys/fs/btrfs/" + fsid.String() }
 
 // Path returns the path the pool was opened by.
 func (p *Pool) Path() string { return p.path }

@@ -83,8 +83,13 @@ func parentQgroups(fs *os.File, id uint64) (parents []qgroupID, err error) {
 	if err != nil || status&(quotaOn|quotaSimple) != quotaOn {
 		return nil, err
 	}
-	first := fstree.Key{ID: id, Kind: typeQgroupRelation, Offset: firstHigherQgroup}
-	last := fstree.Key{ID: id, Kind: typeQgroupRelation, Offset: math.MaxUint64}
+	return qgroupsAbove(fs, qgroupID(id))
+}
+
+// qgroupsAbove returns the quota groups that a group is a direct member of.
+func qgroupsAbove(fs *os.File, id qgroupID) (parents []qgroupID, err error) {
+	first := fstree.Key{ID: uint64(id), Kind: typeQgroupRelation, Offset: max(firstHigherQgroup, uint64(id)+1)}
+	last := fstree.Key{ID: uint64(id), Kind: typeQgroupRelation, Offset: math.MaxUint64}
 	err = quotaItems(fs, first, last, func(k fstree.Key, _ [4]uint64) { parents = append(parents, qgroupID(k.Offset)) })
 	return parents, err
 }

@@ -22,19 +22,24 @@ const (
 	ballastName  = "ballast"
 )
 
-// FullError reports that the store's disk is full. Nothing was changed, acknowledged writes are
+// FullError reports that the store's disk or quota group is full. Nothing was changed, acknowledged writes are
 // safe, and reads still work.
 type FullError struct {
 	Dir       string
 	FreeBytes uint64
+	Qgroup    string // the btrfs quota group that is full; empty if the disk is
 }
 
 func (e *FullError) Error() string {
-	return fmt.Sprintf("the disk of %s has %d KiB free and %d are needed: nothing can be recorded until space is freed",
-		e.Dir, e.FreeBytes>>10, minFreeBytes>>10)
+	limit := "the disk"
+	if e.Qgroup != "" {
+		limit = "the quota group " + e.Qgroup
+	}
+	return fmt.Sprintf("%s of %s has %d KiB free and %d are needed: nothing can be recorded until space is freed",
+		limit, e.Dir, e.FreeBytes>>10, minFreeBytes>>10)
 }
 
-// spaceGuard blocks writes when the disk is nearly full. Another process can still fill the disk
+// spaceGuard blocks writes when the disk or a quota group is nearly full. Another process can still fill it
 // after a check; that crashes the daemon but loses no acknowledged write. It is safe for concurrent
 // use. In-memory stores have a nil spaceGuard.
 type spaceGuard struct {
@@ -52,23 +57,23 @@ func (r *spaceGuard) check() error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	free, err := r.free()
+	free, err := btrfs.HeadroomAt(r.dir)
 	ballast := filepath.Join(r.dir, ballastName)
-	if err == nil && free < minFreeBytes && os.Remove(ballast) == nil {
+	if err == nil && free.Bytes < minFreeBytes && os.Remove(ballast) == nil {
 		r.ballastTried = false
 		if err := r.commit(); err != nil {
 			r.log.Warn("file system of the state not synced", "dir", r.dir, "err", err)
 		}
-		free, err = r.free()
-		r.log.Error("disk of the state is full, ballast dropped", "dir", r.dir, "free_bytes", free)
+		free, err = btrfs.HeadroomAt(r.dir)
+		r.log.Error("disk of the state is full, ballast dropped", "dir", r.dir, "free_bytes", free.Bytes, "qgroup", free.Qgroup)
 	}
 	if err != nil {
 		return err
 	}
-	if free < minFreeBytes {
-		return &FullError{Dir: r.dir, FreeBytes: free}
+	if free.Bytes < minFreeBytes {
+		return &FullError{Dir: r.dir, FreeBytes: free.Bytes, Qgroup: free.Qgroup}
 	}
-	if !r.ballastTried && free >= minFreeBytes+2*ballastBytes {
+	if !r.ballastTried && free.Bytes >= minFreeBytes+2*ballastBytes {
 		r.ballastTried = true
 		if err := createBallast(ballast); err != nil { // the ballast is optional
 			r.log.Warn("no ballast", "dir", r.dir, "err", err)
@@ -92,16 +97,8 @@ func (r *spaceGuard) has(bytes int64) bool {
 	if r == nil {
 		return true
 	}
-	free, err := r.free()
-	return err == nil && free >= minFreeBytes+uint64(max(bytes, 0))
-}
-
-func (r *spaceGuard) free() (uint64, error) {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(r.dir, &st); err != nil {
-		return 0, fmt.Errorf("space of %s: %w", r.dir, err)
-	}
-	return st.Bavail * uint64(st.Bsize), nil
+	free, err := btrfs.HeadroomAt(r.dir)
+	return err == nil && free.Bytes >= minFreeBytes+uint64(max(bytes, 0))
 }
 
 func createBallast(ballast string) error {

@@ -64,9 +64,9 @@ func StateExists(dir, aside string) *problem.Error {
 	return problem.Fail(problem.CodeStateExists, "dir", dir, "aside", aside)
 }
 
-// StateFull reports that the disk of the state directory is full.
-func StateFull(dir, free string) *problem.Error {
-	return problem.Fail(problem.CodeStateFull, "dir", dir, "free", free)
+// StateFull reports that the disk of the state directory is full, or else its quota group if qgroup is not empty.
+func StateFull(dir, free, qgroup string) *problem.Error {
+	return problem.Fail(problem.CodeStateFull, "dir", dir, "free", free, "qgroup", qgroup)
 }
 
 // WebOff reports that the web UI is not served.

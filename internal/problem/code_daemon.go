@@ -40,6 +40,9 @@ var (
 		says("another btrmesh daemon serves {socket}.", hint.Again("--socket", "PATH")))
 
 	CodeStateFull = declare("state_full", ExitFailure, "the disk of the state directory is full",
+		says("the quota group {qgroup} of {dir} is full ({free} free); runs cannot start or be recorded until you free some space "+
+			"or raise its limit.\nexisting records, shares and replicas are unaffected",
+			hint.Shell("sudo btrfs qgroup show -re %s", "{dir}")),
 		says("the disk of {dir} is full ({free} free); runs cannot start or be recorded until you free some space.\n"+
 			"existing records, shares and replicas are unaffected",
 			hint.Shell("df -h %s", "{dir}")))

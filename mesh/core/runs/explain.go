@@ -266,7 +266,7 @@ func TriedOf(gone *stream.UnreachableError) string {
 
 // StateFull returns the user-facing error for a full state directory.
 func StateFull(full *state.FullError) *problem.Error {
-	return fail.StateFull(full.Dir, quantity.Size(full.FreeBytes))
+	return fail.StateFull(full.Dir, quantity.Size(full.FreeBytes), full.Qgroup)
 }
 
 // lostBy returns the connection error that err wraps, or nil if there is none.
