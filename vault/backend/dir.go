@@ -29,7 +29,8 @@ var directories = []Kind{Lock, Snapshot, Index, Pack, Key}
 // The mount point of an unmounted disk looks like an empty directory. Every call therefore fails with ErrUnavailable
 // unless the directory has a config file or a keys directory. Only Prepare can give it the first of these.
 type Dir struct {
-	path string
+	path  string
+	cache deviceCache
 }
 
 var _ Disk = (*Dir)(nil)
@@ -58,6 +59,7 @@ func (d *Dir) Prepare() error {
 // Save implements Backend.
 func (d *Dir) Save(ctx context.Context, h Handle, content []byte) error {
 	return d.with(ctx, func(root *os.Root) error {
+		defer d.cache.noteWrite()
 		name := h.Path()
 		if err := MakeDirectory(root, path.Dir(name)); err != nil {
 			return err
@@ -83,6 +85,9 @@ func (d *Dir) Load(ctx context.Context, h Handle, offset int64, buf []byte) erro
 			return err
 		}
 		defer file.Close() //nolint:errcheck // read-only descriptor
+		if err := d.cache.bypass(ctx, file); err != nil {
+			return err
+		}
 		bypassCache(file)
 		filled := readDirect(file, offset, buf)
 		_, err = file.ReadAt(buf[filled:], offset+int64(filled))
@@ -113,7 +118,8 @@ func diskResponds(root *os.Root) bool {
 	if err != nil {
 		return false
 	}
-	defer file.Close() //nolint:errcheck // read-only descriptor
+	defer file.Close()        //nolint:errcheck // read-only descriptor
+	_ = dropDeviceCache(file) // best effort, like bypassCache
 	bypassCache(file)
 	_, err = file.Read(make([]byte, 1))
 	return err == nil

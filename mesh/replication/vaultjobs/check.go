@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/core/event"
 	"btrmesh/mesh/core/operation"
 	"btrmesh/mesh/replication/vaultpool"
+	"btrmesh/vault/backend"
 	"btrmesh/vault/repo"
 )
 
@@ -70,6 +71,9 @@ func (svc *Service) check(ctx context.Context, v *vaultpool.Vault, req CheckRequ
 	}
 	if req.ReadAll {
 		req.Part = repo.Part{To: repo.PartEnd}
+	}
+	if req.ByOwner || req.Part != (repo.Part{}) { // the daily sample must go on without the device, or the vault would not count
+		ctx = backend.RequireMedium(ctx)
 	}
 	found, err := svc.examine(ctx, v, req.Part, progress)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/shell"
+	"btrmesh/vault/backend"
 	"btrmesh/vault/format"
 	"btrmesh/vault/repo"
 	"btrmesh/vault/tree"
@@ -51,7 +52,8 @@ func (v *Vault) Check(ctx context.Context, part repo.Part, progress func(readByt
 		found.Findings, err = r.Check(ctx, options)
 		return err
 	})
-	isHindered := ctx.Err() != nil || errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver)
+	isHindered := ctx.Err() != nil || errors.As(err, new(*repo.LockedError)) || errors.Is(err, errTakenOver) ||
+		errors.Is(err, backend.ErrCached)
 	if !found.IsClean() || (err != nil && !isHindered) {
 		v.suspect()
 	}
