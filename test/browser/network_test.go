@@ -89,8 +89,8 @@ func (h host) reaches(other host, port string) bool {
 	return exec.Command(line[0], line[1:]...).Run() == nil
 }
 
-// openSetupLink runs "web setup" on an appliance on nas, and opens the link in a Chromium on h.
-func (h host) openSetupLink(t *testing.T, nas host, a *appliance) *tab {
+// openSetupLink runs "web setup" on an appliance on nas, and opens the link in a Chromium on h. See openBrowser for expected.
+func (h host) openSetupLink(t *testing.T, nas host, a *appliance, expected ...string) *tab {
 	t.Helper()
 	const port = "8485"
 	eventually(t, "the web UI listens on loopback", func() bool { return nas.reaches(host{address: "127.0.0.1"}, port) })
@@ -101,7 +101,7 @@ func (h host) openSetupLink(t *testing.T, nas host, a *appliance) *tab {
 	if link.Host != net.JoinHostPort(nas.address, port) {
 		t.Fatalf("the link leads to %s", link.Host)
 	}
-	page := startBrowser(t, h.chromiumOptions(t, nas.address), a.Name)
+	page := startBrowser(t, h.chromiumOptions(t, nas.address), a.Name, expected...)
 	page.visit(link)
 	return page
 }
