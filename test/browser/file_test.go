@@ -75,7 +75,7 @@ func (l lab) download() {
 	if !strings.Contains(changes, "note 6 B Changed") || !strings.Contains(changes, oddLabel+" 600 kB Deleted") {
 		l.t.Errorf("the changes are %s", changes)
 	}
-	page.checkLayout("changes")
+	l.checkPage(page, "changes")
 }
 
 func (l lab) restoreFiles() {
@@ -90,7 +90,7 @@ func (l lab) restoreFiles() {
 
 	page.open("/files?share=tank:photos")
 	page.click("Versions of note")
-	page.checkLayout("versions")
+	l.checkPage(page, "versions")
 	page.clickIn(lastRow, "Replace note")
 	page.toggle("Overwrite existing files") // the link has ticked it
 	page.click("Restore")
@@ -160,14 +160,14 @@ func (l lab) snapshots() {
 	l.left.waitForText("<b>before</b> the upgrade")
 	l.a.wantStored(l.t, "snapshot list photos", `"kind":"manual"`)
 	l.wantSnapshots(4) // the restore that overwrote a file took two, and the newer is still current
-	l.left.checkLayout("snapshots")
+	l.checkPage(l.left, "snapshots")
 	l.left.click("Unpin…", "Unpin")
 	l.a.wantStored(l.t, "snapshot list photos", `!"kind":"manual"`)
 	l.left.click("Previous Versions in Windows")
 	if got, want := strings.TrimSpace(l.left.text("#script")), l.a.run(l.t, "generate", "samba", "photos"); got != want {
 		l.t.Errorf("the Samba script is %s, want %s", got, want)
 	}
-	l.left.checkLayout("samba")
+	l.checkPage(l.left, "samba")
 
 	page := l.right
 	page.open(replicaPage)
@@ -175,7 +175,7 @@ func (l lab) snapshots() {
 	page.set("Pin expires after", "2 weeks")
 	page.submit("Pin")
 	l.b.wantStored(l.t, "snapshot list photos@nas-a", `"kind":"manual"`, `"until"`)
-	page.checkLayout("replica")
+	l.checkPage(page, "replica")
 	page.click("Delete old restore points…")
 	page.set("Older than", "latest")
 	page.click("Delete")

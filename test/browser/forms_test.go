@@ -17,19 +17,26 @@ type lab struct {
 	a, b        *appliance
 	left, right *tab
 	alerts      chan string // bodies that the webhook of a received
+	checkPage   pageCheck
 }
 
 // TestForms submits every form and checks the stored result. Each step builds on those before it.
 //
 //test:full
-func TestForms(t *testing.T) {
-	l := lab{alerts: make(chan string, 100)}
+func TestForms(t *testing.T) { playForms(t, (*tab).checkLinksAndWidths) }
+
+//test:long
+func TestAccessibility_Forms(t *testing.T) { playForms(t, (*tab).checkLayout) }
+
+//nolint:thelper // a failure must name the line of its step
+func playForms(t *testing.T, checkPage pageCheck) {
+	l := lab{alerts: make(chan string, 100), checkPage: checkPage}
 	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		l.alerts <- string(body)
 	}))
 	t.Cleanup(webhook.Close)
-	// checkLayout finds links that lack the base path.
+	// checkPage finds links that lack the base path.
 	l.a = start(t, "nas-a", `web.base_path = "/backup"`, fmt.Sprintf("alerts.webhook = %q", webhook.URL))
 	l.b = start(t, "nas-b", `web.base_path = "/apps/btrmesh"`)
 	l.a.share(t, ".snapshots/stray")
@@ -88,7 +95,7 @@ func (l lab) pair() {
 	l.left.set("Site", "home")
 	l.left.submit("Save")
 	l.a.wantStored(l.t, "appliance site", `"site":"home"`)
-	l.left.checkLayout("appliances")
+	l.checkPage(l.left, "appliances")
 }
 
 func (l lab) grant() {
@@ -100,12 +107,12 @@ func (l lab) grant() {
 	page.set("Allowed shares", "photos\nmy music")
 	page.click("Save")
 	page.waitForText("500G for gibibytes")
-	page.checkLayout("grant")
+	l.checkPage(page, "grant")
 	l.b.wantStored(l.t, "pool list", "!receives_from")
 	page.set("Quota", "1.5 GiB")
 	page.submit("Save")
 	l.b.wantStored(l.t, "pool list", `"quota_bytes":1610612736`, `"min_keep_seconds":2592000`, `"my music"`, `"guard_off":true`)
-	page.checkLayout("pools")
+	l.checkPage(page, "pools")
 
 	page.click("Limits of nas-a")
 	page.wantValue("Keep restore points for at least", "30d")
@@ -123,7 +130,7 @@ func (l lab) alertChannels() {
 	page.open("/")
 	page.click("Alerts", "Add an app or webhook…")
 	page.set("URL", "http://127.0.0.1:1/canary")
-	page.checkLayout("add-channel")
+	l.checkPage(page, "add-channel")
 	page.submit("Add channel")
 	l.a.wantStored(l.t, "alert list", `"name":"ntfy-1"`, `"origin":"file"`, "!canary")
 

@@ -53,7 +53,7 @@ func (l lab) policies() {
 	l.a.wantStored(l.t, "task show music-nas-b", `"every_seconds":86400`)
 	page.click("Overview")
 	page.waitFor(`/music\s+Too few copies/.test(document.querySelector("#copies").innerText)`)
-	page.checkLayout("status")
+	l.checkPage(page, "status")
 
 	page.click("Policies", "everything on")
 	l.a.wantStored(l.t, showPolicy, `"enabled":false`)

@@ -35,7 +35,7 @@ func (l lab) massChange() {
 	page.waitForText("were deleted or rewritten")
 	page.click("Overview")
 	page.waitForText("21 files in photos on nas-a were deleted or rewritten") // the album and the note
-	page.checkLayout("mass-change")
+	l.checkPage(page, "mass-change")
 	page.click("See what changed")
 	page.focus("#files", "Download album/19")
 	page.click("Overview", "This was me…")
@@ -51,7 +51,7 @@ func (l lab) transfers() {
 	page.open(taskPage)
 	page.click("Hand over…")
 	page.submit("Hand over")
-	page.checkLayout("job")
+	l.checkPage(page, "job")
 	page.click("Shares", "Cancel job")
 	page.waitForText("it was cancelled")
 	page.clickIn("#jobs .bad", "Close")
@@ -105,7 +105,7 @@ func (l lab) replaceAndRecover() {
 	page := holder.newTab(successor)
 	page.click("Appliances", "Recover…")
 	page.waitForText("Copying resumes for")
-	page.checkLayout("recover")
+	l.checkPage(page, "recover")
 	page.submit("Recover")
 	page.waitForText("Recovered the shares")
 	successor.wantFile(l.t, "home/inner/letter", photo)
@@ -149,7 +149,7 @@ func (l lab) repair() {
 	page.submit("Repair")
 	page.waitForText("repaired 1 file")
 	page.waitFor(`document.querySelector(".points .badge.bad") !== null`) // the older snapshot
-	page.checkLayout("repaired")
+	l.checkPage(page, "repaired")
 	page.click("Browse files")
 	if got := page.download("main", "Download scan", "scan"); string(got) != scan {
 		l.t.Errorf("the repaired file differs: %d bytes", len(got))

@@ -27,7 +27,7 @@ func (l lab) addTask() {
 	page.set("Time window", "at night")
 	page.click("Add replication task")
 	page.wantError("Time window", "at night")
-	page.checkLayout("task-new")
+	l.checkPage(page, "task-new")
 	l.a.wantStored(l.t, "task list", "!photos")
 	page.set("Time window", "")
 	page.submit("Add replication task")
@@ -69,7 +69,7 @@ func (l lab) editTask() {
 	if exported := l.a.run(l.t, "export"); strings.Contains(exported, "5000") {
 		l.t.Errorf("the limit was not cleared: %s", exported)
 	}
-	page.checkLayout("task")
+	l.checkPage(page, "task")
 }
 
 func (l lab) localTask() {
@@ -89,7 +89,7 @@ func (l lab) localTask() {
 	page.click("Send", "Archived tasks", "undo off")
 	l.a.wantStored(l.t, "task show undo", `"phase":"active"`)
 	page.click("Current tasks")
-	page.checkLayout("send")
+	l.checkPage(page, "send")
 
 	page.click("undo", "Delete local restore points…")
 	page.set("Type the name to confirm: undo", "undo")
@@ -102,7 +102,7 @@ func (l lab) deleteReplica() {
 	const confirm = "Type the name to confirm: music@nas-a"
 	page := l.right
 	page.click("Receive")
-	page.checkLayout("receive")
+	l.checkPage(page, "receive")
 	page.open("/receive/music@nas-a")
 	page.click("Delete copy…")
 	page.set(confirm, "photos@nas-a")
