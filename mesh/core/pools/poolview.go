@@ -34,7 +34,7 @@ type View struct {
 	Stall    error         // not nil if the pool is unusable only because it does not answer
 
 	VaultDisk blockdev.Disk // beneath the directory of a vault that is not on btrfs
-	Refuses   bool          // the server of a vault answers, but it or the login is not accepted
+	Refuses   bool          // the storage of a vault is there, but its disk fails, or its server or the login is not accepted
 }
 
 // Disk returns the only disk beneath an open pool or vault.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/hint"
@@ -32,6 +33,9 @@ func isOtherVault(err error) bool {
 func isAccessRefused(err error) bool {
 	return errors.Is(err, backend.ErrDenied) || errors.Is(err, backend.ErrUntrusted) || errors.As(err, new(*sftp.HostKeyError))
 }
+
+// isDiskError reports whether err comes from a disk that is still mounted, but has failed or was pulled out.
+func isDiskError(err error) bool { return errors.Is(err, syscall.EIO) }
 
 // isOutage reports whether err means that the whole vault cannot be used.
 func isOutage(err error) bool {
@@ -77,6 +81,9 @@ func (v *Vault) diagnose(err error) (problem string, hints hint.List) {
 	case errors.Is(err, stall.ErrSilent):
 		return fmt.Sprintf("vault %s cannot be used: the file system at %s does not answer", v.name, location),
 			hint.List{hint.Shell("sudo dmesg | tail"), check.Intro("once its disk or server works again")}
+	case isDiskError(err) && state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s cannot be used: the disk at %s reports input/output errors", v.name, location),
+			hint.List{hint.Shell("sudo dmesg | tail"), check.Intro("once the disk works and is mounted again")}
 	case errors.Is(err, backend.ErrReadOnly) && state.Location.IsDirectory():
 		return fmt.Sprintf("vault %s cannot be written, because the file system at %s is read-only", v.name, location),
 			append(fail.RemountHints(cmp.Or(v.Status().mountPoint, location)), hint.Sync.Intro("once it is writable"))

@@ -247,7 +247,10 @@ func (v *Vault) View() pools.View {
 	switch {
 	case problem != nil:
 		view.State = control.PoolAbsent
-		view.Refuses = !state.Location.IsDirectory() && isAccessRefused(problem)
+		view.Refuses = isAccessRefused(problem)
+		if state.Location.IsDirectory() {
+			view.Refuses = isDiskError(problem)
+		}
 		if errors.Is(problem, stall.ErrSilent) {
 			view.Stall = stall.ErrSilent
 		}
