@@ -64,7 +64,7 @@ var identifiers = map[string]map[string][]string{
 	"stream":      {"btrfs": {"UUID", "ParseUUID"}},
 	"stream/wire": {"btrfs": {"UUID", "ParseUUID"}},
 	"state": {
-		"btrfs": {"UUID", "ParseUUID", "SyncFS"},
+		"btrfs": {"UUID", "ParseUUID", "SyncFS", "HeadroomAt"},
 		"certs": {
 			"ID", "ParseID", "ProofKey", "ParseProofKey", "Equal", "ParseRecord", "Ruling", "Approved", "Kept", "Ownership",
 			"MeshID", "NewRecordSet", "Rulings", "Fold", // a migration lists the members

@@ -74,6 +74,7 @@ func TestJourney_PoolDiskFails(t *testing.T) {
 	a.run(t, "web", "listen", free(t))
 	a.share(t, "documents")
 	a.write(t, lostFile, noise(1<<20))
+	a.write(t, "documents/contract.pdf", noise(2<<20))
 	a.run(t, "protect", "--to", "nas-a:usb", "--keep-source", "1", "--yes")
 	a.run(t, "sync")
 	a.deleteFromSource(t, lostFile)
@@ -86,6 +87,7 @@ func TestJourney_PoolDiskFails(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(a.pool, lostFile)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the failed restore left a file: %v", err)
 	}
+	owner.wantNotSafe("input/output error") // without a run
 	a.write(t, "documents/note", "new")
 	if a.succeeds("sync") {
 		t.Error("the sync to a failed disk succeeded")

@@ -63,7 +63,6 @@ func TestUpgrade_MeshWithAVaultSendsNothingAgain(t *testing.T) {
 	a.Must("vault", "add", "usb", vault, "--key-file", filepath.Join(a.Dir, "usb.key"))
 	a.Must("protect", "--to", "nas-b", "--to", "nas-c", "--to", "usb", "--every", "1d", "--yes")
 	b.Must("task", "add", "music", "--to", "nas-a", "--pool", "tank", "--every", "1d")
-	l.WaitForPolicy(a, 1)
 	copyVersion := func(version string) {
 		t.Helper()
 		a.Stamp(version, lab.NestedSet...)

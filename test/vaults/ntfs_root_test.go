@@ -39,5 +39,5 @@ func TestVaultCheck_ReadsTheDiskUnderNTFS(t *testing.T) {
 			disk.Alter([]byte(content[8192:][:64]))
 		}
 	}
-	a.FindsDamage("damaged", "vault", "check", "usb", "--read-data")
+	a.Refuses(problem.ExitFailure, "damaged", "vault", "check", "usb", "--read-data")
 }

@@ -180,7 +180,8 @@ func (s *Set) complete(req Request) (Request, error) {
 
 func hasRepository(ctx context.Context, at Location, storage backend.Backend) (bool, error) {
 	_, err := storage.Size(ctx, backend.Handle{Kind: backend.Config})
-	isEmptyDirectory := at.IsDirectory() && errors.Is(err, backend.ErrUnavailable) && !errors.Is(err, stall.ErrSilent)
+	isFailing := errors.Is(err, stall.ErrSilent) || isDiskError(err)
+	isEmptyDirectory := at.IsDirectory() && errors.Is(err, backend.ErrUnavailable) && !isFailing
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, sftp.ErrNoVault) || isEmptyDirectory {
 		return false, nil
 	}
