@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs/filetree"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/btrfs/snapshot/nesting"
 )
 
 // maxLossEntries limits the files and directories of a snapshot that Losses examines.
@@ -46,7 +47,7 @@ func (h *history) lossBetween(ctx context.Context, older, newer *snapshot) (_ mo
 		if before == nil && after == nil {
 			return loss, true, err
 		}
-		if before == nil || before.Entry.IsDir() {
+		if before == nil || before.Entry.IsDir() || h.isNowInOtherShare(before.Entry.Path) {
 			continue
 		}
 		loss.Files++
@@ -61,4 +62,12 @@ func (h *history) lossBetween(ctx context.Context, older, newer *snapshot) (_ mo
 		}
 	}
 	return model.Loss{}, false, nil
+}
+
+// isNowInOtherShare reports whether a folder around a path of the share has become a share or part of its own.
+func (h *history) isNowInOtherShare(name string) bool {
+	return h.share.Dir != "" && slices.ContainsFunc(h.browser.Shares, func(other Share) bool {
+		folder, isInside := filetree.Rel(h.share.Dir, other.Dir)
+		return other.Dir != "" && isInside && folder != "." && nesting.Contains(folder, name)
+	})
 }

@@ -31,6 +31,8 @@ type Share struct {
 	Namesakes []string
 	// Family is equal for shares that can be nested in each other, and Path is the name within it.
 	Family, Path string
+	// FollowsTop means that it is newer than some snapshots of the top of its pool, in which it may be a plain folder.
+	FollowsTop bool
 	// Subvolumes lists the subvolumes that its snapshots are known to be taken of.
 	Subvolumes []btrfs.UUID
 	// BeforeMassChange names the snapshot that precedes an unacknowledged mass change, or is "".
@@ -160,6 +162,10 @@ func (b *Browser) placesOf(named Share, rel string, withOuter bool) []place {
 		if info, err := os.Lstat(dir); err == nil && info.IsDir() {
 			innermost.Dir = dir
 		}
+	}
+	isTop := func(s Share) bool { return s.Family == named.Family && s.Path == btrfs.TopName }
+	if top := slices.IndexFunc(b.Shares, isTop); top >= 0 && places[len(places)-1].share.FollowsTop {
+		places = append(places, place{b.Shares[top], path.Join(named.Path, rel)})
 	}
 	return places
 }

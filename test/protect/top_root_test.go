@@ -200,6 +200,36 @@ func TestTop_ConversionOfAFolderIsNoLoss(t *testing.T) {
 }
 
 //test:full
+func TestTop_FilesOfAConvertedFolderKeepTheirHistory(t *testing.T) {
+	t.Parallel()
+	a, _, _ := lab.TwoPaired(t)
+	a.InPool("mkdir -p music/album; for f in one two album/three; do echo $f > music/$f; done")
+	a.InPool("for i in $(seq 60); do echo $i > photos/$i; done")
+	a.Must("protect")
+	a.Must("sync")
+	a.InPool("rm music/two music/album/three; sleep 1") // the times of snapshots are in seconds
+	a.Must("sync")
+	a.Must("share", "convert", a.Pool.Path()+"/music")
+	wantAllSafe(a)
+
+	if found := a.Must("file", "find", "two", "--in", "music"); !strings.Contains(found, "two") {
+		t.Errorf("the search finds:\n%s", found)
+	}
+	a.Must("restore", a.Pool.Path()+"/music/two")
+	a.Must("restore", "music")
+	a.WantInPool("music/two", "two")
+	a.WantInPool("music/album/three", "three")
+	a.InPool(`test "$(find music -type f | wc -l)" = 3`)
+
+	a.InPool("rm photos/[0-9]*")
+	a.Must("sync")
+	a.AwaitWarning("guard.mass_change")
+	if plan := a.Must("rollback", "--before-alarm", "--dry-run"); strings.Contains(plan, "_top") {
+		t.Errorf("the conversion counts as a part of the incident:\n%s", plan)
+	}
+}
+
+//test:full
 func TestPolicy_CopiesReadOnlyArchives(t *testing.T) {
 	t.Parallel()
 	a, b, _ := lab.TwoPaired(t)

@@ -132,6 +132,7 @@ func (c *shareIndex) shares() (list []browse.Share) {
 	changes := incident.Of(inv, c.Inventory.Me)
 	for _, s := range c.own {
 		share := c.describeOwn(s)
+		share.FollowsTop = c.followsTop(s)
 		for _, replica := range inv.CopiesOf(s.UUID) {
 			share.BeforeMassChange = cmp.Or(share.BeforeMassChange, replica.MassChange.Snapshot)
 		}
@@ -202,6 +203,22 @@ func (c *shareIndex) replicaLocations(refs []replicaRef) func(context.Context) [
 		}
 		return list
 	}
+}
+
+// followsTop reports whether a place has a snapshot of the top of a pool from before the first task of one of its shares.
+func (c *shareIndex) followsTop(s *ownShare) bool {
+	top := slices.IndexFunc(c.own, func(other *ownShare) bool { return other.Top && other.pool.UUID == s.pool.UUID })
+	if top < 0 || s.Top {
+		return false
+	}
+	protectedAt := c.Now()
+	for _, t := range s.tasks {
+		if t.Created.Before(protectedAt) {
+			protectedAt = t.Created
+		}
+	}
+	isOlder := func(held inventory.Copy) bool { return !held.OldestAt.IsZero() && held.OldestAt.Before(protectedAt) }
+	return slices.ContainsFunc(c.current().CopiesOf(c.own[top].UUID), isOlder)
 }
 
 func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
