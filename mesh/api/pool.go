@@ -28,6 +28,7 @@ import (
 	"btrmesh/mesh/replication/places"
 	"btrmesh/mesh/text/apiview"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Pools lists the pools of this appliance, of another, or of all.
@@ -243,8 +244,9 @@ func (a *API) adoptionFacts(pool pools.View, adoption pooladmin.Adoption) []cont
 		replaced := fmt.Sprintf("%s, which would no longer be pool %s", pool.UUID, pool.Name)
 		facts = append(facts, control.Fact{Name: "instead of", Text: phrase.Of(replaced)})
 	}
-	outline := sharetree.InPool(adoption.Tasks, func(t state.Task) string { return t.Share })
-	for i, t := range adoption.Tasks {
+	sending := seq.Filter(adoption.Tasks, func(t state.Task) bool { return t.Phase != task.Archived })
+	outline := sharetree.InPool(sending, func(t state.Task) string { return t.Share })
+	for i, t := range sending {
 		text := phrase.Sprintf("%s would send from it%s", t.Name,
 			hint.Restore.For(t.Name).With("--as", t.Share).After("; to restore "+t.Share+" from "+a.Peers.NameOf(t.Target)+", run: "))
 		if outline.Of(i).Parent() != nil {

@@ -1,6 +1,7 @@
 package protect
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -35,11 +36,16 @@ func protectToDisk(a *meshtest.Member, req control.Protect) control.Protected {
 	a.T.Helper()
 	done, err := a.Protect(a.Ctx(), req)
 	a.Check(err)
+	confirmVaults(a, done)
+	return done
+}
+
+func confirmVaults(a *meshtest.Member, done control.Protected) {
+	a.T.Helper()
 	for _, v := range done.Vaults {
 		_, err := a.ConfirmVault(a.Ctx(), control.ConfirmVault{Vault: v.Vault.Name, Key: v.Sheet.Key})
 		a.Check(err)
 	}
-	return done
 }
 
 func wantNoWarning(a *meshtest.Member) control.Status {
@@ -102,6 +108,41 @@ func TestProtect_SecondDiskAtTheSameMountPointTakesTurns(t *testing.T) {
 		meshtest.WantProtection("safe safe", a)
 		if again := protectToDisk(a, toDisk(second.Path)); !again.Unchanged {
 			a.T.Errorf("repeating the command gives %+v", again)
+		}
+	})
+}
+
+func TestReplacePlace_FormerDiskMayStayAway(t *testing.T) {
+	withLoneAppliance(t, func(a *meshtest.Member) {
+		first := a.NewPlainDisk()
+		protectToDisk(a, toDisk(first.Path))
+		a.WantSynced()
+		first.Unplug()
+		second := a.NewPlainDiskAt(first.Path)
+		done, err := a.API.ReplacePlace(a.Ctx(), "nas-a:vault/usb", second.Path, control.Dry{})
+		a.Check(err)
+		confirmVaults(a, done)
+		a.WantSynced()
+		time.Sleep(5 * time.Minute)
+		wantNoWarning(a)
+	})
+}
+
+func TestAdoptPool_PlanOmitsArchivedTasks(t *testing.T) {
+	withHolders(t, func(_ *meshtest.Cluster, a *meshtest.Member) {
+		for _, share := range []string{"photos", "music"} {
+			_, err := a.API.AddTask(a.Ctx(), control.AddTask{Share: share, To: "nas-b", Pool: "tank", EverySeconds: 3600})
+			a.Check(err)
+		}
+		a.WantSynced()
+		_, err := a.API.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "music-nas-b"})
+		a.Check(err)
+		a.SwapDisk()
+		time.Sleep(time.Minute)
+		done, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
+		a.Check(err)
+		if plan := fmt.Sprint(done.Plan.Facts); !strings.Contains(plan, "photos-nas-b") || strings.Contains(plan, "music") {
+			t.Errorf("the plan is %s", plan)
 		}
 	})
 }

@@ -28,7 +28,7 @@ func (svc *Service) mayBeAway(v pools.View) bool {
 		if t.Phase.Runs() && (reads || writes && !t.Settings.MayBeAway()) {
 			return false
 		}
-		allowed = allowed || writes && t.Phase.Runs()
+		allowed = allowed || writes && t.Settings.MayBeAway() // also a former disk that is kept for its history
 	}
 	return allowed
 }
