@@ -304,7 +304,7 @@ func (f *refilling) warnLeftOut(paths filetree.Paths, noun, reason string) {
 
 // finish reports the totals, and returns an error if something could not be restored.
 func (f *refilling) finish() error {
-	f.warnLeftOut(f.rejected, "path", "that a rollback rejected")
+	f.warnLeftOut(f.rejected, "path", "that a rollback or failback set aside")
 	f.warnLeftOut(f.journals, "journal file", "whose database has changed since")
 	f.warnLeftOut(f.refs, "git reference", "whose packed-refs has changed since")
 	f.status.Deletions = f.deletions

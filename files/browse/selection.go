@@ -126,10 +126,10 @@ func (h *history) withoutRejected(all []sighting) (rest []sighting, warnings []p
 	rest = slices.DeleteFunc(slices.Clone(all), func(s sighting) bool { return h.isRejected(s.snapshot) })
 	switch {
 	case len(rest) == 0:
-		return all, []phrase.Text{phrase.Sprintf("%s is only in states that a rollback rejected", h.subject())}
+		return all, []phrase.Text{phrase.Sprintf("%s is only in states that a rollback or failback set aside", h.subject())}
 	case rest[0].Entry.Metadata != newest.Entry.Metadata:
 		return rest, []phrase.Text{
-			phrase.Sprintf("passed over the newer snapshot %s, which a rollback rejected", phrase.Snapshot(newest.snapshot.name)),
+			phrase.Sprintf("passed over the newer snapshot %s, which a rollback or failback set aside", phrase.Snapshot(newest.snapshot.name)),
 		}
 	}
 	return rest, nil

@@ -27,7 +27,8 @@ var (
 			hint.VaultList,
 			hint.Space.AsRoot().For("{first_copy}")),
 		says("vault {vault} is full.", cut("0"), cut("1"), cut("2"), thinTask, thinPolicy, askTask, askPolicy, hint.VaultList,
-			hint.Space.With("--vault", "{vault}").Intro("to see what uses its room")),
+			hint.Space.With("--vault", "{vault}").Intro("to see what uses its room"),
+			hint.Protect.WithBlank("--to", "MOUNTPOINT").Intro("to copy to a larger disk too")),
 		says("there is not enough space to restore {restoring}.", hint.Space, hint.Shell("df -h %s", "{dir}")),
 		says(phrase.Place("{target}", "{pool}")+" has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent. The "+
 			"first copy of {first_copy} does not fit.\n"+

@@ -44,7 +44,8 @@ func (s *Server) syncShares(r *http.Request) (*form.Form, error) {
 			return form.Outcome{}, last.Error
 		}
 		hints := slices.Concat(hint.Sentences(phrase.Each(last.Warnings)), last.Next)
-		result := form.Outcome{Notice: "Everything was copied", Hints: hints, IsWarning: len(last.Warnings) > 0}
+		result := form.Outcome{Notice: phrase.Sprintf("Everything was copied from %s", s.API.Name()), Hints: hints}
+		result.IsWarning = len(last.Warnings) > 0
 		isAway := func(c control.SyncCopy) bool { return c.Result == control.ResultAway }
 		if len(last.Disabled) > len(last.Returned) || slices.ContainsFunc(last.Copies, isAway) {
 			result.Notice = "The sync has finished"
