@@ -32,6 +32,8 @@ services:
       - FSETID
       - MKNOD
       - SETFCAP
+      # SELinux labels that the host's policy lacks
+      - MAC_ADMIN
       # A rollback finds the writers of files, and replaces immutable files
       - LEASE
       - SYS_PTRACE
