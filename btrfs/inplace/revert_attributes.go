@@ -118,6 +118,9 @@ func replaceXattrs(at string, have, want xattrSet) error {
 		if wanted, ok := want[name]; ok && wanted.Value == old.Value {
 			continue
 		}
+		if name == xattrSELinux { // the kernel refuses to remove a label, so the loop below overwrites it
+			continue
+		}
 		if err := unix.Removexattr(at, old.Name); err != nil {
 			return fmt.Errorf("remove attribute %q: %w", old.Name, err)
 		}
