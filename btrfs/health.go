@@ -20,6 +20,7 @@ type Health struct {
 	BalancePaused bool     // a balance is waiting to be resumed
 	Options       []string // mount options as listed by the kernel
 	Quotas        QuotaHealth
+	SuspectGroups []string // if quotas are inconsistent: the higher groups that can be the cause, except Rockstor's
 	Imported      []string // mount points of subvolumes in .btrmesh that Rockstor took for shares
 
 	BalanceRunning bool
@@ -71,9 +72,13 @@ func healthOf(dir *os.File, sysfsDir string) (h Health, err error) {
 	}
 	h.Options = strings.Split(mount.VFSOptions, ",")
 	h.Aborted = h.ReadOnly && !h.Rescue() && errors.Is(Sync(dir), unix.EROFS)
-	if !h.ReadOnly {
-		h.Quotas, err = quotaHealthOf(dir, sysfsDir)
+	if h.ReadOnly {
+		return h, nil
 	}
+	if h.Quotas, err = quotaHealthOf(dir, sysfsDir); err != nil || h.Quotas == QuotasValid {
+		return h, err
+	}
+	h.SuspectGroups, err = suspectQgroups(dir)
 	return h, err
 }
 

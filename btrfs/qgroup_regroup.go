@@ -162,7 +162,7 @@ func unlimitedShareQgroups(fs *os.File, id uint64) (shareQgroups, error) {
 		return nil, err
 	}
 	for _, group := range parents {
-		isLimited, err := hasQgroupLimit(fs, group, group)
+		isLimited, err := hasQgroupLimit(fs, anyLimit, group, group)
 		if err != nil || isLimited || !group.isForOneShare() {
 			return nil, err
 		}

@@ -27,6 +27,11 @@ func toggleQuotas(t *testing.T, p *btrfs.Pool, shares ...btrfs.Share) {
 
 func wantValidQuotasAfterSnapshots(t *testing.T, p *btrfs.Pool, shares ...btrfs.Share) {
 	t.Helper()
+	for _, share := range shares {
+		if conflict, err := p.QuotaConflict(t.Context(), share); err != nil || conflict.Reason != "" {
+			t.Errorf("QuotaConflict(%s) = %q, %v, want none", share.Name, conflict, err)
+		}
+	}
 	for round := range 2 {
 		for _, share := range shares {
 			pooltest.Snapshot(t, p, share, share.Name)

@@ -111,11 +111,14 @@ func TestQuotaConflict_PredictsInconsistency(t *testing.T) {
 		groups  []string
 		outside bool // another tool has a snapshot outside the groups
 		want    string
+		remove  []string
 	}{
 		{outside: true},
 		{groups: []string{"1/1"}},
-		{groups: []string{"1/1", "1/2"}, want: "more than one"},
-		{groups: []string{"1/1"}, outside: true, want: "1/1 shares data"},
+		{groups: []string{"1/1", "1/2"}, want: "more than one", remove: []string{"1/1", "1/2"}},
+		{groups: []string{"1/1", "2015/1"}, want: "more than one", remove: []string{"1/1"}},
+		{groups: []string{"2015/1"}, outside: true, want: "2015/1 shares data"},
+		{groups: []string{"1/1"}, outside: true, want: "1/1 shares data", remove: []string{"1/1"}},
 	} {
 		t.Run(fmt.Sprint(len(c.groups), c.outside), func(t *testing.T) {
 			p, share := quotaShare(t, c.groups...)
@@ -123,12 +126,16 @@ func TestQuotaConflict_PredictsInconsistency(t *testing.T) {
 				pooltest.Run(t, "btrfs", "subvolume", "snapshot", "-r", share.Path, p.Path()+"/other")
 				rescan(t, p)
 			}
-			reason, err := p.QuotaConflict(share)
+			conflict, err := p.QuotaConflict(t.Context(), share)
 			pooltest.Must(t, err)
+			reason := conflict.Reason
 			pooltest.Snapshot(t, p, share, "task")
 			got := health(t, p).Quotas
 			if !strings.Contains(reason, c.want) || (reason != "") != (c.want != "") || (got == btrfs.QuotasInaccurate) != (c.want != "") {
 				t.Errorf("conflict %q and quota health %d, want conflict %q", reason, got, c.want)
+			}
+			if suspects := health(t, p).SuspectGroups; !slices.Equal(conflict.Removable, c.remove) || !slices.Equal(suspects, c.remove) {
+				t.Errorf("the groups to leave are %q before the snapshot and %q after it, want %q", conflict.Removable, suspects, c.remove)
 			}
 		})
 	}

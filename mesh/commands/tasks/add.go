@@ -269,7 +269,7 @@ func (svc *Service) previewFirstRun(
 // shareWarnings returns warnings about the content and the quota groups of a new task's share.
 func (svc *Service) shareWarnings(ctx context.Context, nt newTask) []string {
 	content, contentErr := nt.pool.Warnings(ctx, nt.share)
-	quotas, quotaErr := nt.pool.QuotaWarnings(nt.share)
+	quotas, quotaErr := nt.pool.QuotaWarnings(ctx, nt.share)
 	if err := errors.Join(contentErr, quotaErr); err != nil {
 		svc.Log.Warn("share not fully checked", "share", nt.share.Name, "err", err)
 	}

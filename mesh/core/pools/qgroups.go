@@ -1,15 +1,17 @@
 package pools
 
 import (
+	"context"
 	"fmt"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
+	"btrmesh/internal/phrase"
 )
 
 // quotaInspector extends [Shares] for pools that can have quota groups.
 type quotaInspector interface {
-	QuotaConflict(share btrfs.Share) (string, error)
+	QuotaConflict(ctx context.Context, share btrfs.Share) (btrfs.QuotaConflict, error)
 }
 
 var _ quotaInspector = (*btrfs.Pool)(nil)
@@ -23,17 +25,22 @@ func QuotaProblem(pool string, health btrfs.QuotaHealth) string {
 	return fmt.Sprintf("the btrfs quotas of pool %s are inconsistent, so %s", pool, effect)
 }
 
-// QuotaHints returns the fixes for inconsistent quotas in the pool at path: an immediate and a
-// lasting one.
-func QuotaHints(path string) (rescan hint.Hint, lasting hint.Hint) {
-	return hint.Shell("sudo btrfs quota rescan -w %s", path),
-		hint.Shell("sudo btrfs qgroup show -pr %s", path).
-			Intro("if that does not last, take the replicated shares out of higher quota groups with btrfs qgroup remove; to list them")
+func rescanHint(path string) hint.Hint { return hint.Shell("sudo btrfs quota rescan -w %s", path) }
+
+// QuotaHints returns the fixes for inconsistent quotas in the pool at path: an immediate one, and a lasting one if
+// there are suspects; see [btrfs.Health.SuspectGroups].
+func QuotaHints(path string, suspects []string) hint.List {
+	if len(suspects) == 0 {
+		return hint.List{rescanHint(path)}
+	}
+	intro := phrase.Sprintf("if that does not last, take the replicated shares out of quota group %s with btrfs qgroup remove; "+
+		"to list the members", btrfs.Some(suspects))
+	return hint.List{rescanHint(path), hint.Shell("sudo btrfs qgroup show -pr %s", path).Intro(intro)}
 }
 
 // QuotaWarnings returns a warning with its fix if the pool's quotas are inconsistent, and another if
 // snapshots of share will invalidate them.
-func (p *Pool) QuotaWarnings(share btrfs.Share) (warnings []string, err error) {
+func (p *Pool) QuotaWarnings(ctx context.Context, share btrfs.Share) (warnings []string, err error) {
 	inspector, ok := p.direct().Shares.(quotaInspector)
 	if !ok {
 		return nil, nil
@@ -42,15 +49,18 @@ func (p *Pool) QuotaWarnings(share btrfs.Share) (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	rescan, _ := QuotaHints(p.Path)
 	if health.Quotas != btrfs.QuotasValid {
-		warnings = append(warnings, QuotaProblem(p.Name, health.Quotas)+"; to fix that: "+rescan.String())
+		warnings = append(warnings, QuotaProblem(p.Name, health.Quotas)+"; to fix that: "+rescanHint(p.Path).String())
 	}
-	conflict, err := inspector.QuotaConflict(share)
-	if conflict != "" {
-		remove := hint.Shell("sudo btrfs qgroup remove %s GROUP %s", fmt.Sprint("0/", share.ID), p.Path)
-		warnings = append(warnings, fmt.Sprintf("each snapshot of %s invalidates the btrfs quotas of pool %s, because %s; "+
-			"to take it out of a group, whose limit then no longer covers it: %s", share.Name, p.Name, conflict, remove))
+	conflict, err := inspector.QuotaConflict(ctx, share)
+	if err != nil || conflict.Reason == "" {
+		return warnings, err
 	}
-	return warnings, err
+	fix := "to correct them until the next snapshot: " + rescanHint(p.Path).String()
+	if len(conflict.Removable) > 0 {
+		remove := hint.Shell("sudo btrfs qgroup remove %s %s %s", fmt.Sprint("0/", share.ID), conflict.Removable[0], p.Path)
+		fix = "to take it out of a group, whose limit then no longer covers it: " + remove.String()
+	}
+	return append(warnings, fmt.Sprintf("each snapshot of %s invalidates the btrfs quotas of pool %s, because %s; %s",
+		share.Name, p.Name, conflict.Reason, fix)), nil
 }

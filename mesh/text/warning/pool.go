@@ -115,7 +115,7 @@ func healthConditions(pool, path string, mount hint.Hint, inUse bool, h btrfs.He
 		list = append(list, importedCondition(pool, h.Imported))
 	}
 	if inUse && h.Quotas != btrfs.QuotasValid {
-		list = append(list, quotaCondition(pool, path, h.Quotas))
+		list = append(list, quotaCondition(pool, path, h))
 	}
 	return append(list, spaceConditions(pool, path, h)...)
 }
@@ -130,14 +130,13 @@ func importedCondition(pool string, mounts []string) control.Condition {
 }
 
 // quotaCondition reports inconsistent quotas. Without limits, only figures are affected.
-func quotaCondition(pool, path string, health btrfs.QuotaHealth) control.Condition {
+func quotaCondition(pool, path string, h btrfs.Health) control.Condition {
 	level := control.Note
-	if health == btrfs.QuotasUnenforced {
+	if h.Quotas == btrfs.QuotasUnenforced {
 		level = control.Degraded
 	}
-	rescan, lasting := pools.QuotaHints(path)
-	return apiview.ConditionAt(level, warncode.PoolQuotasInconsistent, phrase.Of(pool), hint.List{rescan, lasting},
-		"%s.", pools.QuotaProblem(pool, health))
+	return apiview.ConditionAt(level, warncode.PoolQuotasInconsistent, phrase.Of(pool), pools.QuotaHints(path, h.SuspectGroups),
+		"%s.", pools.QuotaProblem(pool, h.Quotas))
 }
 
 // spaceConditions reports low space, a paused balance and mixed RAID profiles in a writable
