@@ -131,6 +131,9 @@ func (s *session) warnOfResponse(response any) error {
 	case control.PolicyChange:
 		return s.warnOnce(phrase.Strings(r.Caveats))
 	case control.TaskChange:
+		if r.Plan != nil { // the real command lists the warnings in its result
+			return s.warnOnce(phrase.Strings(slices.Concat(r.Caveats, r.Warnings)))
+		}
 		return s.warnOnce(phrase.Strings(r.Caveats))
 	case control.Protected:
 		return s.warnOnce(phrase.Strings(r.Caveats))

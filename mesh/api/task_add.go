@@ -71,23 +71,37 @@ func (a *API) withParts(ctx context.Context, change control.TaskChange, share bt
 	if i < 0 {
 		return change, nil
 	}
-	var omitted []string
+	var covered []string
+	for _, part := range partTasks(all, all[i], share) {
+		change.Nested = append(change.Nested, a.svc.View.Task(part))
+		covered = append(covered, part.Share)
+	}
+	change.Warnings = narrowNestedWarning(change.Warnings, share, covered)
+	return change, nil
+}
+
+// partTasks returns the enabled tasks that copy the nested subvolumes of share to the place of outer.
+func partTasks(all []state.Task, outer state.Task, share btrfs.Share) (parts []state.Task) {
 	for _, rel := range share.Nested {
 		isOfPart := func(t state.Task) bool {
-			return t.Enabled && t.Pool == all[i].Pool && t.Share == share.Name+"/"+rel && t.Place() == all[i].Place()
+			return t.Enabled && t.Pool == outer.Pool && t.Share == share.Name+"/"+rel && t.Place() == outer.Place()
 		}
 		if n := slices.IndexFunc(all, isOfPart); n >= 0 {
-			change.Nested = append(change.Nested, a.svc.View.Task(all[n]))
-		} else {
-			omitted = append(omitted, rel)
+			parts = append(parts, all[n])
 		}
 	}
+	return parts
+}
+
+// narrowNestedWarning removes subvolumes from the warning about those nested in share. covered has their names as shares.
+func narrowNestedWarning(warnings []phrase.Text, share btrfs.Share, covered []string) []phrase.Text {
 	aboutAll := phrase.Of(btrfs.NestedWarning(share.Nested))
-	change.Warnings = slices.DeleteFunc(change.Warnings, func(w phrase.Text) bool { return w == aboutAll })
-	if len(omitted) > 0 {
-		change.Warnings = append(change.Warnings, phrase.Of(btrfs.NestedWarning(omitted)))
+	warnings = slices.DeleteFunc(warnings, func(w phrase.Text) bool { return w == aboutAll })
+	omitted := seq.Filter(share.Nested, func(rel string) bool { return !slices.Contains(covered, share.Name+"/"+rel) })
+	if len(omitted) == 0 {
+		return warnings
 	}
-	return change, nil
+	return append(warnings, phrase.Of(btrfs.NestedWarning(omitted)))
 }
 
 // resolveEnds finds the share and the target of a new task.
@@ -123,20 +137,7 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 		caveats = append(caveats, phrase.Sprintf("the existing copy has kept %s. From now on, it keeps only %s",
 			added.Shortens, added.Task.KeepTarget))
 	}
-	if req.DryRun {
-		would, err := a.previewWithParts(ctx, req, added, ends)
-		if err != nil {
-			return control.TaskChange{}, err
-		}
-		return a.withIgnored(ctx, control.TaskChange{Plan: would, Caveats: caveats}, added.Task), nil
-	}
-	change := control.TaskChange{
-		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: phrase.Each(added.Warnings), Resumed: added.Resumed,
-		Caveats: caveats,
-	}
-	for _, part := range added.Parts {
-		change.Nested = append(change.Nested, a.svc.View.Task(part))
-	}
+	change := control.TaskChange{Warnings: phrase.Each(added.Warnings), Caveats: caveats}
 	if req.LocalOnly {
 		change.Warnings = append(change.Warnings, "local snapshots are lost with their disk; they are not a backup")
 	}
@@ -144,6 +145,21 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, ends tasks.Ends)
 		keep := hint.ApplianceDrain.For(ends.Target.Name).Switch("--undo")
 		change.Warnings = append(change.Warnings,
 			phrase.Sprintf("%s is being drained, so this task will be replaced and archived%s", ends.Target.Name, keep.After(". To keep it: ")))
+	}
+	switch {
+	case req.DryRun && bringsParts(req, ends):
+		if change, err = a.previewWithParts(ctx, change, added, ends); err != nil {
+			return control.TaskChange{}, err
+		}
+	case req.DryRun:
+		change.Plan = a.previewTask(added, ends)
+	default:
+		change.Task = new(a.svc.View.Task(added.Task))
+		change.Base = foreignBase(added)
+		change.Resumed = added.Resumed
+		for _, part := range added.Parts {
+			change.Nested = append(change.Nested, a.svc.View.Task(part))
+		}
 	}
 	return a.withIgnored(ctx, change, added.Task), nil
 }
@@ -160,19 +176,26 @@ func foreignBase(added tasks.Added) string {
 	return added.First.Base
 }
 
-// previewWithParts returns the plan of a dry run, whose sizes include the parts that get a task. It omits a size that it cannot
-// complete.
-func (a *API) previewWithParts(ctx context.Context, req control.AddTask, added tasks.Added, ends tasks.Ends) (*control.Plan, error) {
-	if !bringsParts(req, ends) {
-		return a.previewTask(added, ends), nil
-	}
+// previewWithParts is like withParts for a dry run. The sizes of its plan include the parts that get a task. It omits a size that
+// it cannot complete.
+func (a *API) previewWithParts(
+	ctx context.Context, change control.TaskChange, added tasks.Added, ends tasks.Ends,
+) (control.TaskChange, error) {
 	byTask, err := a.svc.Policies.NewParts(ctx, added.Task)
 	if err != nil {
-		return nil, err
+		return control.TaskChange{}, err
+	}
+	all, err := state.Read(a.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return control.TaskChange{}, err
 	}
 	parts := byTask[added.Task.Name]
-	var paths []string
+	var paths, covered []string
+	for _, part := range partTasks(all, added.Task, ends.Share) {
+		covered = append(covered, part.Share)
+	}
 	for _, part := range parts {
+		covered = append(covered, part.Name)
 		paths = append(paths, strings.TrimPrefix(part.Name, ends.Share.Name+"/"))
 		if min(ends.Share.Referenced, part.Referenced) < 0 {
 			ends.Share.Referenced = -1
@@ -181,7 +204,7 @@ func (a *API) previewWithParts(ctx context.Context, req control.AddTask, added t
 		}
 	}
 	isComplete := true
-	if !req.LocalOnly {
+	if !added.Task.LocalOnly {
 		var bytes int64
 		bytes, isComplete = a.svc.Tasks.EstimateParts(ctx, added.Task, parts)
 		isComplete = isComplete && (added.First.Bytes > 0 || added.First.Kind == state.Incremental)
@@ -194,7 +217,9 @@ func (a *API) previewWithParts(ctx context.Context, req control.AddTask, added t
 	if len(paths) > 0 {
 		would.Facts = append(would.Facts, control.Fact{Name: "nested", Text: nestedTasksText(paths)})
 	}
-	return would, nil
+	change.Plan = would
+	change.Warnings = narrowNestedWarning(change.Warnings, ends.Share, covered)
+	return change, nil
 }
 
 // previewTask returns the plan for one task.

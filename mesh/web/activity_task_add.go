@@ -100,7 +100,7 @@ func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, e
 		return nil, err
 	}
 	facts, err := s.describePlan(change.Plan)
-	facts = append(facts, say.Warnings(change.Caveats)...)
+	facts = append(facts, say.Warnings(slices.Concat(change.Caveats, change.Warnings))...)
 	settings := n.settings.settings()
 	facts = append(facts, ignoreFacts(settings)...)
 	return slices.Concat(facts, s.locale().retentionFacts(settings, n.LocalOnly), vaultIntervalFacts([]string{n.To}, settings)), err

@@ -33,7 +33,8 @@ func TestQuotas_InconsistencyIsReportedWithFix(t *testing.T) {
 			t.Errorf("%v mentions %q = %v:\n%s%s", args, text, !want, stdout, stderr)
 		}
 	}
-	wantText(true, "btrfs qgroup remove 0/256", "task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
+	wantText(true, "btrfs qgroup remove 0/256 1/1", "task", "add", "photos", "--to", "nas-b", "--every", "3600", "--dry-run")
+	wantText(true, "btrfs qgroup remove 0/256 1/1", "task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.Must("task", "run", "photos-nas-b", "--wait")
 	wantText(true, "btrfs quota rescan -w", "status", "--verbose")
 	wantText(true, "btrfs quota rescan -w", "doctor", "--only", "pools")

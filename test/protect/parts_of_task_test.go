@@ -38,6 +38,19 @@ func TestTask_IncludesPartsUntilTheyAreArchived(t *testing.T) {
 	})
 }
 
+func TestTaskAdd_DryRunGivesTheSameWarnings(t *testing.T) {
+	meshtest.WithNestedShare(t, func(a, b, _ *meshtest.Member) {
+		for _, req := range []control.AddTask{{Share: "photos", LocalOnly: true}, {Share: "photos", To: b.Name}} {
+			dry := req
+			dry.DryRun = true
+			planned := addWithParts(a, dry).Warnings
+			if got := addWithParts(a, req).Warnings; !slices.Equal(planned, got) || (len(got) > 0) != req.LocalOnly {
+				a.T.Errorf("%+v warns %q, and its dry run %q", req, got, planned)
+			}
+		}
+	})
+}
+
 func addWithParts(a *meshtest.Member, req control.AddTask) control.TaskChange {
 	a.T.Helper()
 	req.EverySeconds = cmp.Or(req.EverySeconds, 600)

@@ -56,7 +56,7 @@ type Added struct {
 	Resumed     bool          // Task continues an earlier one, with its name and history
 	Shortens    string        // the longer retention that the replica has had until now, if any
 	Parts       []state.Task  // of a relay; none in a dry run
-	Warnings    []string      // of package btrfs, about the share; none in a dry run
+	Warnings    []string      // of package btrfs, about the share; none in a batch
 }
 
 // Ends are the resolved source and target of a new task.
@@ -131,6 +131,9 @@ func (svc *Service) add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	if err != nil {
 		svc.Log.Info("first run not previewed", "share", nt.share.Name, "err", err)
 	}
+	if of.Batch == nil {
+		added.Warnings = svc.shareWarnings(ctx, nt)
+	}
 	if dry {
 		return added, nil
 	}
@@ -151,7 +154,6 @@ func (svc *Service) addPrepared(ctx context.Context, nt newTask, of Ends, added 
 	added.Resumed = stored.resumes != nil
 	event.TaskAdded(added.Task.Name, nt.share.Name, nt.target.Name, added.Task.TargetPool, added.Task.EverySeconds).Publish(svc.Log)
 	if of.Batch == nil {
-		added.Warnings = svc.shareWarnings(ctx, nt)
 		svc.WakeUp()
 	}
 	return added, nil
