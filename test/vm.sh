@@ -58,13 +58,13 @@ vm_add_program() {
   { ldd "$path" 2>/dev/null | grep -o '/[^ ]*' || true; } | xargs -I{} cp -L --parents {} "$vm_root"
 }
 
-# vm_run RELEASE LIMIT SCRIPT boots the kernel of a Debian release, runs the shell commands in SCRIPT
+# vm_run RELEASE LIMIT SCRIPT [KERNEL_PARAMETERS] boots the kernel of a Debian release, runs the shell commands in SCRIPT
 # and returns their exit status. LIMIT is a duration for timeout(1); 0 means no limit.
 vm_run() {
   local release=$1 limit=$2 script=$3
   local kernel=${XDG_CACHE_HOME:-$HOME/.cache}/btrmesh-kernels/$release
   # Emulation makes the kernel's hardening and the self-tests of its ciphers expensive.
-  local parameters="console=ttyS0 panic=-1 loglevel=4 mitigations=off init_on_alloc=0 cryptomgr.notests"
+  local parameters="console=ttyS0 panic=-1 loglevel=4 mitigations=off init_on_alloc=0 cryptomgr.notests ${4:-}"
 
   "$vm_scripts/fetch-kernel" "$release" "$kernel" || exit
   printf '%s\n' "$script" >"$vm_root/script"
