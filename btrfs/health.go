@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"unsafe"
 
@@ -84,6 +85,9 @@ func healthOf(dir *os.File, sysfsDir string) (h Health, err error) {
 
 // Rescue reports whether the pool is mounted with a rescue= option for data recovery.
 func (h Health) Rescue() bool { return strings.Contains(strings.Join(h.Options, ","), "rescue=") }
+
+// HasChecksums reports whether new files get checksums of their data. The kernel lists nodatasum for nodatacow too.
+func (h Health) HasChecksums() bool { return !slices.Contains(h.Options, "nodatasum") }
 
 // devStats is struct btrfs_ioctl_get_dev_stats.
 type devStats struct {

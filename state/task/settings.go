@@ -103,7 +103,7 @@ type DeltaMode string
 
 // The delta modes.
 const (
-	DeltaAuto DeltaMode = "auto" // only the changed parts, unless the replica may be damaged
+	DeltaAuto DeltaMode = "auto" // only the changed parts, unless the replica may be damaged or has no checksums
 	DeltaOff  DeltaMode = "off"  // all written data
 )
 

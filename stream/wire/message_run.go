@@ -118,6 +118,8 @@ type Have struct {
 	Flags    bool `cbor:"153,keyasint,omitempty"` // the target understands btrfs.SavedFlagsXattr
 	Inserts  bool `cbor:"160,keyasint,omitempty"` // the target understands Begin.Before and Begin.Bin
 
+	NoChecksums bool `cbor:"173,keyasint,omitempty"` // the pool cannot tell whether the data of a parent is damaged
+
 	Keep string `cbor:"70,keyasint,omitempty"` // the retention that the replica has had so far; empty if unknown
 
 	// Relatives lists the snapshots in Offer.Relatives that may be Begin.Parent or Begin.CloneSource. It is empty

@@ -106,3 +106,14 @@ func TestDelta_IsNotUsedForDamagedReplica(t *testing.T) {
 	d.Save()
 	wantDelta(t, a, b, false)
 }
+
+//test:full
+func TestDelta_IsNotUsedForPoolWithoutChecksums(t *testing.T) {
+	a, b, share := lab.TwoPaired(t)
+	lab.MustRun(t, "mount", "-o", "remount,nodatacow", b.Pool.Path())
+	d := replicatedDocument(t, a, share)
+	btrfstest.Corrupt(t, b.Pool, d.Data[:64])
+	lab.MustRun(t, "dd", "if="+filepath.Join(b.Newest("nas-a", "photos"), "document"), "iflag=nocache", "count=0")
+	insertAt(d, 1<<20)
+	wantDelta(t, a, b, false)
+}

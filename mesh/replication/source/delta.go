@@ -17,9 +17,9 @@ func (s *sending) usesDelta() bool {
 		return false
 	}
 	damaged := s.isReplicaDamaged()
-	if damaged || s.task.DeltaFailed {
+	if damaged || s.have.NoChecksums || s.task.DeltaFailed {
 		s.svc.Log.Info("sending rewritten files whole", "task", s.task.Name, "replica_damaged", damaged,
-			"delta_failed", s.task.DeltaFailed)
+			"no_checksums", s.have.NoChecksums, "delta_failed", s.task.DeltaFailed)
 		return false
 	}
 	return true

@@ -45,7 +45,7 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	have := wire.Have{
 		Ended: ended, Snapshots: r.bases(known), Keep: label.Keep, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
 		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Thins: true, Flags: true, Inserts: true,
-		HasQuota: r.grant.QuotaBytes > 0, Relatives: r.findRelatives(ctx),
+		HasQuota: r.grant.QuotaBytes > 0, Relatives: r.findRelatives(ctx), NoChecksums: !r.hasChecksums(),
 	}
 	for _, own := range r.own {
 		have.Own = append(have.Own, own.Origin)
@@ -54,6 +54,16 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 		have.Partial = append(have.Partial, wire.Partial{Snapshot: c.Snapshot, CTransID: c.CTransID, Parent: c.Parent, At: c.At.String()})
 	}
 	return have, nil
+}
+
+// hasChecksums reports whether the pool is known to detect damaged data.
+func (r *receiving) hasChecksums() bool {
+	health, err := r.pool.Health()
+	if err != nil { // plain data is always right, so the run goes on
+		r.svc.Log.Warn("mount options not read", "pool", r.pool.Name, "err", err)
+		return false
+	}
+	return health.HasChecksums()
 }
 
 // bases returns the snapshots that a run may build on. Once the replica is repaired, building on a
