@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"path/filepath"
 	"slices"
 
 	"btrmesh/internal/phrase"
@@ -9,6 +10,7 @@ import (
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/textfile"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/text/say"
 )
 
 // maxManifest limits the size of a file to apply, in bytes.
@@ -38,7 +40,7 @@ func applyCommand() command {
 		name: "apply", args: []string{"FILE"}, dry: true, long: true, run: runApply,
 		help: commandDoc{
 			summary:  "Add or change policies, tasks, grants and other settings from a TOML file",
-			details:  "FILE has the format of btrmesh export, or is - for stdin. It never asks, so use --dry-run to see what shorter rules delete.",
+			details:  "FILE has the format of btrmesh export, or is - for stdin. On a terminal, it asks before shorter rules delete snapshots.",
 			examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
 		},
 	}.command()
@@ -49,19 +51,34 @@ func runApply(s *session) error {
 	if err != nil {
 		return err
 	}
-	return ask(s, control.RouteApply, control.Apply{TOML: string(content), Dry: s.dry}, func(a control.Applied) []string {
-		count := quantity.Count(int64(len(a.Changes)), "change")
-		first := "✓ Made " + count + ":"
-		if !a.Changed {
-			first = "No changes."
-		} else if s.dry.DryRun {
-			first = "Would make " + count + " (nothing changed):"
-		}
-		return slices.Concat([]string{first},
-			each(a.Changes, func(f control.Fact) string { return "  " + f.Name + ": " + f.Text.String() }),
-			factLines(slices.Concat(s.NewCopies(a.Placed), s.EditedHistory(a.History))),
-			each(phrase.Strings(a.Warnings), func(w string) string { return "  warning: " + w }))
-	})
+	req := func(dry control.Dry) control.Apply { return control.Apply{TOML: string(content), Dry: dry} }
+	if !s.interactive() { // scripts have never needed --yes
+		return ask(s, control.RouteApply, req(s.dry), s.appliedLines)
+	}
+	return askConfirmed(s, control.RouteApply, req, s.confirmApply, s.appliedLines)
+}
+
+// confirmApply asks only if shorter rules may delete snapshots.
+func (s *session) confirmApply(a control.Applied) error {
+	pruning := a.History.Pruning()
+	if !pruning.MayDelete() {
+		return nil
+	}
+	return s.confirm("file", filepath.Base(s.arg(0)), append([]string{say.Pruning(*pruning)}, factLines(s.EditedHistory(a.History))...)...)
+}
+
+func (s *session) appliedLines(a control.Applied) []string {
+	count := quantity.Count(int64(len(a.Changes)), "change")
+	first := "✓ Made " + count + ":"
+	if !a.Changed {
+		first = "No changes."
+	} else if s.dry.DryRun {
+		first = "Would make " + count + " (nothing changed):"
+	}
+	return slices.Concat([]string{first},
+		each(a.Changes, func(f control.Fact) string { return "  " + f.Name + ": " + f.Text.String() }),
+		factLines(slices.Concat(s.NewCopies(a.Placed), s.EditedHistory(a.History))),
+		each(phrase.Strings(a.Warnings), func(w string) string { return "  warning: " + w }))
 }
 
 // readManifest reads a file, or stdin for "-".

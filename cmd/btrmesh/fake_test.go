@@ -103,6 +103,7 @@ func (f *fake) register(s *control.Server) {
 	control.Handle(s, control.RouteTaskHistory, f.history)
 	control.HandleStream(s, control.RouteRunFollow, f.follow)
 	control.Handle(s, control.RoutePolicyEdit, f.editPolicy)
+	control.Handle(s, control.RouteApply, f.apply)
 	control.Handle(s, control.RouteReplicas, f.replicas)
 	control.Handle(s, control.RouteReceiveHistory, f.received)
 	control.HandleStream(s, control.RouteVerify, f.verify)

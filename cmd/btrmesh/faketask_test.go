@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/internal/hint"
@@ -333,4 +334,17 @@ func (f *fake) editPolicy(_ context.Context, r control.SetPolicy) (control.Polic
 		change.Archived = append(change.Archived, share+"-nas-b")
 	}
 	return change, nil
+}
+
+// apply deletes a snapshot if the file has a retention.
+func (f *fake) apply(_ context.Context, r control.Apply) (control.Applied, error) {
+	applied := control.Applied{Changed: true, Changes: []control.Fact{{Name: "policy everything", Text: "changed"}}}
+	if strings.Contains(r.TOML, "keep-target") {
+		place := control.PlaceChange{
+			Place: "nas-b:tank", Settings: &control.SettingsChange{Task: "photos-nas-b", ReducesRetention: true},
+			Deleted: []string{"20261123T093000Z"},
+		}
+		applied.History = &control.HistoryChange{Shares: []control.ShareHistory{{Share: "photos", Places: []control.PlaceChange{place}}}}
+	}
+	return applied, nil
 }
