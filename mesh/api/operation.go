@@ -70,7 +70,7 @@ func describeOutcome(status operation.Status, result restore.Outcome) control.Op
 	shown := describeOperation(status)
 	shown.Snapshot = result.Snapshot
 	shown.Restore = describePlan(result.Plan)
-	shown.ReplicationWaits = result.HasUnwritablePlace()
+	shown.ReplicationWaits = result.ReplicationWaits()
 	addWarnings(&shown, finding.Explain(result.Notices))
 	if shown.Error != nil { // clients show only the error
 		for _, warning := range finding.Explain(result.Notices) {

@@ -261,7 +261,7 @@ func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 		}
 		meshtest.WantCode(f.T, d.RecoverAll(), problem.CodeRunFailed)
 		f.Advance(5 * time.Minute)
-		d.WantTasks("photos-nas-b photos-nas-c")
+		d.WantTasks("")
 
 		d.Check(d.Fake.RenameShare("music", "own-music"))
 		d.Check(d.RecoverAll())
@@ -275,6 +275,9 @@ func TestRecover_WholePolicySendsOtherSharesOnlyAfterTrust(t *testing.T) {
 		d.SetTrust(b, true)
 		f.Advance(5 * time.Minute)
 		b.WantFile(b.NewestPath("private@nas-d"), "secret", "1")
+		if held := c.Committed(d, "private"); len(held) > 0 {
+			f.T.Errorf("nas-c holds %d snapshots of private", len(held))
+		}
 	})
 }
 

@@ -39,6 +39,7 @@ func TestRecover_UsesBestCopyAndContinuesAllReplicas(t *testing.T) {
 		b.Replace("nas-a", d)
 		c.Replace("nas-a", d)
 		b.WantMention("on nas-d: sudo btrmesh recover")
+		d.SetTrust(b, true)
 		d.Check(d.RecoverAll())
 		d.WantFile("photos", "diary", "2")
 		time.Sleep(10 * time.Second)

@@ -138,6 +138,30 @@ func TestRecover_ResumesAHolderThatATrustedOneKnows(t *testing.T) {
 	})
 }
 
+//test:full
+func TestRecover_RestoringFromAHolderImpliesNoTrust(t *testing.T) {
+	withLostSource(t, func(f *meshtest.Cluster, _, c, d *meshtest.Member) {
+		c.Replace("nas-a", d)
+		var done control.Operation
+		d.Check(d.Recover(d.Ctx(), control.Recover{}, func(o control.Operation) error {
+			done = o
+			return nil
+		}))
+		if done.Error != nil || !done.ReplicationWaits {
+			f.T.Errorf("the recovery ends with %v; replication waits: %t", done.Error, done.ReplicationWaits)
+		}
+		d.WantFile("photos", "diary", "2")
+		d.Write("photos", map[string]string{"diary": "continued"})
+		f.Advance(5 * time.Minute)
+		c.WantFile(c.NewestPath("photos@nas-d"), "diary", "2")
+		d.WantMention("sudo btrmesh appliance trust nas-c")
+
+		d.SetTrust(c, true)
+		f.Advance(5 * time.Minute)
+		c.WantFile(c.NewestPath("photos@nas-d"), "diary", "continued")
+	})
+}
+
 // A lost appliance is replaced by one with the same name and the same share name.
 func TestReplica_ReplacedApplianceIsDistinguishedByID(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {

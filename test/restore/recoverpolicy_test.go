@@ -33,6 +33,7 @@ func TestRecover_NamesAHoldersPolicyWhoseNameIsTaken(t *testing.T) {
 			Name: "everything", Shares: []string{"other"}, Copies: 2, Set: task.Patch{EverySeconds: new(int64(3600))},
 		})
 		d.Check(err)
+		d.SetTrust(c, true)
 		b.Replace("nas-a", d)
 		c.Replace("nas-a", d)
 		wantOmission(d, "sudo btrmesh policy add everything-2 --all --copies 2 --replace-after 2m --every 1m")

@@ -32,8 +32,8 @@ func (svc *Service) checkConsent(s *lostShare) error {
 	return nil
 }
 
-// witnessesOf returns the replicas of s whose holders are believed: the trusted ones, or else the one from which
-// the owner is about to restore the share.
+// witnessesOf returns the replicas of s whose holders are trusted. Restoring a share from a holder implies no trust,
+// because a member can invent a lost share in order to be sent the files that the owner then saves in it.
 func (svc *Service) witnessesOf(s *lostShare) ([]*restore.Shelf, error) {
 	var witnesses []*restore.Shelf
 	for _, at := range s.shelves {
@@ -44,9 +44,6 @@ func (svc *Service) witnessesOf(s *lostShare) ([]*restore.Shelf, error) {
 		if trusted {
 			witnesses = append(witnesses, at)
 		}
-	}
-	if len(witnesses) == 0 && s.present.IsZero() {
-		return s.shelves[:1], nil
 	}
 	return witnesses, nil
 }

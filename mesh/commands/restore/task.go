@@ -27,9 +27,10 @@ type Outcome struct {
 	Shares   []string // that a recovery has completed, as POOL:NAME
 }
 
-// HasUnwritablePlace reports whether a recovery has noted a place to which its copies do not continue.
-func (o Outcome) HasUnwritablePlace() bool {
-	return slices.ContainsFunc(o.Notices, finding.Is[finding.PlaceUnwritable])
+// ReplicationWaits reports whether a recovery has noted a place to which its copies do not continue.
+func (o Outcome) ReplicationWaits() bool {
+	return slices.ContainsFunc(o.Notices, finding.Is[finding.PlaceUnwritable]) ||
+		slices.ContainsFunc(o.Notices, finding.Is[finding.HolderUntrusted])
 }
 
 // RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.

@@ -31,6 +31,6 @@ type Operation struct {
 	// WarningList has the warnings that Warning joins. Only restores, their tests and recoveries set it.
 	WarningList hint.List `json:"warning_list,omitempty"`
 	Next        hint.List `json:"next,omitempty"`
-	// ReplicationWaits is set at the end of a recovery if a place of its shares cannot be written. A warning names it.
+	// ReplicationWaits is set at the end of a recovery if a place of its shares cannot be written or is not trusted. A warning names it.
 	ReplicationWaits bool `json:"replication_waits,omitempty"`
 }
