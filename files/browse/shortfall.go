@@ -8,7 +8,7 @@ import (
 	"btrmesh/internal/step"
 )
 
-const repeatLater = "repeat the command once every place is available again"
+const repeatLater = "repeat the command once the missing place is back"
 
 // shortfall returns the error for a restore that lacks files or may not be the newest, or nil. tense precedes "restored".
 func (r *restoring) shortfall(tense string) error {
@@ -30,7 +30,7 @@ func (r *restoring) shortfall(tense string) error {
 		}
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored, but not every place could be searched for its files.",
 			r.dest.name, tense).
-			Hint(hint.Restore.For(r.history.subject()).With("--to", to).Remark("once every place is available again"))
+			Hint(hint.Restore.For(r.history.subject()).With("--to", to).Remark("once the missing place is back"))
 	case isUncertain && r.status.MissingOnly && r.status.MissingPaths == 0:
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "nothing %s restored in %s, but not every place could be searched.",
 			tense, r.dest.name).Fact(repeatLater)
@@ -41,7 +41,7 @@ func (r *restoring) shortfall(tense string) error {
 	case isUncertain:
 		e = problem.Errorf(problem.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
 			r.dest.name, tense, phrase.Snapshot(r.root.snapshot.name)).
-			Hint(hint.FileVersions.For(r.history.subject()).Remark("once every place is available again"))
+			Hint(hint.FileVersions.For(r.history.subject()).Remark("once the missing place is back"))
 	default:
 		return nil
 	}
