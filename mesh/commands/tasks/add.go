@@ -118,7 +118,7 @@ func (svc *Service) add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 		return svc.adoptFollower(ctx, follower, nt, of, dry)
 	}
 	if of.Batch != nil && req.Name == "" && !dry { // there is neither a preview nor a name to free
-		return svc.addPrepared(ctx, nt, of, Added{TargetPool: nt.remote})
+		return svc.addPrepared(nt, of, Added{TargetPool: nt.remote})
 	}
 	planned, err := svc.storeTask(nt, of, true) // fail before the slow preview
 	if err != nil {
@@ -141,11 +141,11 @@ func (svc *Service) add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 		return Added{}, err
 	}
 	nt.Task.NextRun = planned.Task.NextRun // may come from the archived task that freeName has renamed
-	return svc.addPrepared(ctx, nt, of, added)
+	return svc.addPrepared(nt, of, added)
 }
 
 // addPrepared stores a new task and returns added, completed.
-func (svc *Service) addPrepared(ctx context.Context, nt newTask, of Ends, added Added) (Added, error) {
+func (svc *Service) addPrepared(nt newTask, of Ends, added Added) (Added, error) {
 	stored, err := svc.storeTask(nt, of, false)
 	if err != nil {
 		return Added{}, err
