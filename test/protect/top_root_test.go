@@ -218,7 +218,7 @@ func TestTop_FilesOfAConvertedFolderKeepTheirHistory(t *testing.T) {
 	a.Must("restore", a.Pool.Path()+"/music/two")
 	a.Must("restore", "music")
 	a.WantInPool("music/two", "two")
-	a.WantInPool("music/album/three", "three")
+	a.WantInPool("music/album/three", "album/three")
 	a.InPool(`test "$(find music -type f | wc -l)" = 3`)
 
 	a.InPool("rm photos/[0-9]*")

@@ -89,8 +89,8 @@ func TestUpgrade_MeshWithAVaultSendsNothingAgain(t *testing.T) {
 	if sent <= 0 || sent > smallChange || stored > smallChange {
 		t.Errorf("the rounds sent %d bytes and added %d to the vault, want only the edits", sent, stored)
 	}
-	for _, place := range []string{"nas-b", "nas-c", "usb"} {
-		restored := a.WantRestored("after nas-c", "restore", "photos", "--from", place)
+	for holder, replica := range map[*lab.Appliance]string{a: "photos@nas-a:vault/usb", b: "photos@nas-a", c: "photos@nas-a"} {
+		restored := holder.WantRestored("after nas-c", "restore", replica)
 		lab.MustRun(t, "cmp", filepath.Join(a.Pool.Path(), "photos/raw/video"), filepath.Join(restored, "raw/video"))
 	}
 	if versions := c.Must("version", "--all"); strings.Contains(versions, "1.3.0") {
