@@ -139,7 +139,7 @@ func TestAdoptPool_PlanOmitsArchivedTasks(t *testing.T) {
 		a.Check(err)
 		a.SwapDisk()
 		time.Sleep(time.Minute)
-		done, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
+		done, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", DryRun: true})
 		a.Check(err)
 		if plan := fmt.Sprint(done.Plan.Facts); !strings.Contains(plan, "photos-nas-b") || strings.Contains(plan, "music") {
 			t.Errorf("the plan is %s", plan)
