@@ -131,6 +131,7 @@ func (c *oneCopy) fill() {
 	c.failSync()
 }
 
+//test:full
 func TestCopyState_EveryOutputAgrees(t *testing.T) {
 	for name, want := range copyStateCases {
 		for _, kind := range want.kinds {
