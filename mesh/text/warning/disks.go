@@ -28,7 +28,8 @@ func (svc *Service) mayBeAway(v pools.View) bool {
 		if t.Phase.Runs() && (reads || writes && !t.Settings.MayBeAway()) {
 			return false
 		}
-		allowed = allowed || writes && t.Settings.MayBeAway() // also a former disk that is kept for its history
+		isKeptForHistory := t.Share.Appliance == svc.Me && t.Settings.MayBeAway() // giving the disk up would have removed it
+		allowed = allowed || writes && (t.Phase.Runs() || isKeptForHistory)
 	}
 	return allowed
 }
