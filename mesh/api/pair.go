@@ -239,8 +239,9 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 	claimed, err := a.ClaimOwner(ctx, control.ClaimOwner{Passphrase: req.Passphrase, ReceiveInto: req.ReceiveInto, QuotaBytes: req.QuotaBytes})
 	if err != nil {
 		cause := problem.AsError(err)
-		return control.Joined{}, problem.Errorf(cause.Code, "%s is paired, but has no owner yet: %s", a.Name(), cause.Msg).
-			Hint(hint.OwnerClaim.With("--receive-into", req.ReceiveInto))
+		e := problem.Errorf(cause.Code, "%s is paired, but has no owner yet: %s", a.Name(), cause.Msg)
+		e.Facts = cause.Facts // such as the members that did not answer
+		return control.Joined{}, e.Hint(hint.OwnerClaim.With("--receive-into", req.ReceiveInto))
 	}
 	done.Owner = &claimed
 	return done, nil
