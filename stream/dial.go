@@ -54,8 +54,8 @@ func (e *Endpoint) Redial(peer certs.ID) {
 
 // link returns the control connection to peer, dialling if necessary. fresh is true if no
 // connection existed. A caller that joins a pending dial retries once, again with a shared dial, if
-// the peer does not answer. The error is *UnreachableError, *RemovedError, *wire.ProtocolError,
-// certs.ErrNotMember, ErrClosed or the cause of ctx.
+// the peer does not answer or refuses us. The error is *UnreachableError, *RemovedError,
+// *wire.ProtocolError, certs.ErrNotMember, ErrClosed or the cause of ctx.
 func (e *Endpoint) link(ctx context.Context, peer certs.ID) (l *link, fresh bool, err error) {
 	if !e.c.Member(peer) {
 		return nil, false, certs.ErrNotMember
@@ -72,8 +72,9 @@ func (e *Endpoint) link(ctx context.Context, peer certs.ID) (l *link, fresh bool
 		})
 		select {
 		case r := <-result:
-			if again && !began.Load() && unanswered(r.Err) {
-				again = false // the shared dial may have started before the peer came online
+			mayBeOutdated := unanswered(r.Err) || errors.As(r.Err, new(*RemovedError))
+			if again && !began.Load() && mayBeOutdated {
+				again = false // the shared dial may have started before the peer came online, or stored our pairing
 				continue
 			}
 			l, _ := r.Val.(*link)

@@ -116,6 +116,26 @@ func TestDial_RetriesAfterSharedFailure(t *testing.T) {
 	})
 }
 
+// The first dial is at each of its stages when the peer stores a pairing.
+func TestDial_RetriesAfterSharedRefusal(t *testing.T) {
+	for age := latency / 2; age < 8*latency; age += latency {
+		onNet(t, 2, latency, func(t *testing.T, f *testNet) {
+			t.Helper()
+			a, b := f.nodes[0], f.nodes[1]
+			f.set(func() { delete(f.members, a.id) })
+			a.c.Member = func(certs.ID) bool { return true }
+			first := make(chan error, 1)
+			go func() { first <- query(t, a, b) }()
+			time.Sleep(age)
+			f.set(func() { f.members[a.id] = true })
+			if err := query(t, a, b); err != nil {
+				t.Errorf("with a dial of %v ago: %v", age, err)
+			}
+			<-first
+		})
+	}
+}
+
 func TestDial_RetriesOnlyOnce(t *testing.T) {
 	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()

@@ -20,7 +20,7 @@ var (
 	CodeWrongPassphrase = declare("wrong_passphrase", ExitNotAllowed, "the passphrase is not the owner's current one",
 		says("this is not the passphrase of the owner of {here}.\nif it was off during a change, it has the former one until it meets another",
 			hint.OwnerReset.Intro("if you have lost it")),
-		says("no appliance of this mesh has this passphrase.\n{silent} did not answer", hint.OwnerReset.Intro("to get a new one")))
+		says("no appliance that answered has this passphrase.\n{silent} did not answer", hint.OwnerReset.Intro("to get a new one")))
 
 	CodeLocalOnly = declare("local_only", ExitNotAllowed, "the request is not accepted from another appliance",
 		says("only a local administrator of {appliance} can do this."))

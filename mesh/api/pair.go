@@ -235,7 +235,6 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 	if !req.Mine {
 		return done, nil
 	}
-	a.svc.Roster.AwaitConnection(ctx, joined.Inviter.ID) // the claim asks it for the owner's record
 	claimed, err := a.ClaimOwner(ctx, control.ClaimOwner{Passphrase: req.Passphrase, ReceiveInto: req.ReceiveInto, QuotaBytes: req.QuotaBytes})
 	if err != nil {
 		cause := problem.AsError(err)

@@ -26,28 +26,18 @@ func (svc *Service) Join(ctx context.Context, inv certs.Invite, address string, 
 	svc.Peers.Gossip.Wake() // gossip may be backing off after an unconfirmed attempt
 	answered := asked.Add(svc.Now().Sub(asked) / 2)
 	if !answer.Via.IsZero() {
-		svc.AwaitConnection(ctx, answer.Peer)
+		svc.awaitConnection(ctx, answer.Peer)
 	}
 	inviter := state.Peer{ID: answer.Peer, Name: answer.Name}
 	return Joined{Inviter: inviter, ClockOffset: answer.Time.Sub(answered), Via: answer.Via, Granted: answer.Granted}, nil
 }
 
-// AwaitConnection waits some seconds for the inviter to answer, so that the next request finds it. A gateway needs that time, and
-// the first ping may share a dial that the inviter refuses, because it began before the pairing was stored.
-func (svc *Service) AwaitConnection(ctx context.Context, inviter certs.ID) {
-	const patience, pause = 15 * time.Second, 100 * time.Millisecond
+// awaitConnection gives a connection through a gateway the seconds that it needs, so that the next command finds the inviter.
+func (svc *Service) awaitConnection(ctx context.Context, inviter certs.ID) {
+	const patience = 15 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for {
-		_, err := svc.Net.Ping(ctx, inviter)
-		if err == nil {
-			return
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done(): // the pairing stands, and status reports the connection
-			svc.Log.Info("no connection to the inviter yet", "peer", inviter.Short(), "err", err)
-			return
-		}
+	if _, err := svc.Net.Ping(ctx, inviter); err != nil { // the pairing stands, and status reports the connection
+		svc.Log.Info("no connection to the inviter yet", "peer", inviter.Short(), "err", err)
 	}
 }
