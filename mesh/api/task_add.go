@@ -190,12 +190,12 @@ func (a *API) previewWithParts(
 		return control.TaskChange{}, err
 	}
 	parts := byTask[added.Task.Name]
-	var paths, covered []string
+	var names, paths, covered []string
 	for _, part := range partTasks(all, added.Task, ends.Share) {
 		covered = append(covered, part.Share)
 	}
 	for _, part := range parts {
-		covered = append(covered, part.Name)
+		names = append(names, part.Name)
 		paths = append(paths, strings.TrimPrefix(part.Name, ends.Share.Name+"/"))
 		if min(ends.Share.Referenced, part.Referenced) < 0 {
 			ends.Share.Referenced = -1
@@ -214,11 +214,14 @@ func (a *API) previewWithParts(
 	if !isComplete {
 		would.Task.EstimateBytes = nil
 	}
+	if !added.Task.LocalOnly {
+		would.Task.Nested = names
+	}
 	if len(paths) > 0 {
 		would.Facts = append(would.Facts, control.Fact{Name: "nested", Text: nestedTasksText(paths)})
 	}
 	change.Plan = would
-	change.Warnings = narrowNestedWarning(change.Warnings, ends.Share, covered)
+	change.Warnings = narrowNestedWarning(change.Warnings, ends.Share, slices.Concat(covered, names))
 	return change, nil
 }
 

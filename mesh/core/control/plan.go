@@ -79,4 +79,6 @@ type TaskPreview struct {
 	Base          string `json:"base,omitempty"`       // common parent snapshot made by another tool
 	EstimateBytes *int64 `json:"estimate_bytes,omitempty"`
 	Starts        string `json:"starts,omitempty"` // "at once", or what it waits for
+
+	Nested []string `json:"nested,omitempty"` // the nested subvolumes that would get a task too, by their names as shares
 }

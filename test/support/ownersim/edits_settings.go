@@ -82,20 +82,31 @@ func (s *sim) editAddTask() bool {
 		if err != nil {
 			return nil, err
 		}
-		own := control.Placement{Share: share.name}
-		if dry.DryRun {
-			own.Target = done.Plan.Task.Target + ":" + done.Plan.Task.TargetPool
-		} else {
-			own.Target = done.Task.Target + ":" + done.Task.TargetPool
+		if !dry.DryRun {
 			s.wait(reconciliation)
 		}
-		return announcedBy(control.PolicyChange{Placed: append(done.Placed, own)}), nil
+		return announcedBy(control.PolicyChange{Placed: slices.Concat(done.Placed, placedByTask(done))}), nil
 	})
 	if !isAdded {
 		return false
 	}
 	s.noteNamed(named)
 	return true
+}
+
+// placedByTask returns the copies that the preview or the result of a new task names: its own, and those of its parts.
+func placedByTask(added control.TaskChange) (placed []control.Placement) {
+	if added.Plan != nil {
+		planned := added.Plan.Task
+		for _, share := range append([]string{planned.Share}, planned.Nested...) {
+			placed = append(placed, control.Placement{Share: share, Target: planned.Target + ":" + planned.TargetPool})
+		}
+		return placed
+	}
+	for _, t := range append([]control.Task{*added.Task}, added.Nested...) {
+		placed = append(placed, control.Placement{Share: t.Share, Target: t.Target + ":" + t.TargetPool})
+	}
+	return placed
 }
 
 // pickCell returns the task of an outermost share other than the witness, and the cells that a value for it names.
