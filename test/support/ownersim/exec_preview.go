@@ -20,6 +20,8 @@ type previewed struct {
 
 	deletesNow bool // and not in a later run
 	ofPolicy   bool // it must leave the owner's exceptions their history
+	// keepsPlaces means that it must also do so for the exceptions of places, because it names none.
+	keepsPlaces bool
 	// wants reports whether a task must have the requested rules afterwards, unless it has an exception. It may be nil.
 	wants func(control.Task) bool
 	rules string
@@ -68,6 +70,7 @@ func (s *sim) previewPolicyEdit() bool {
 	c := s.policyEdit(t.Policy, s.retentionPatch(rules))
 	c.rules = rules
 	c.wants = func(other control.Task) bool { return other.Policy == t.Policy }
+	c.keepsPlaces = true
 	s.checkPreview(c)
 	return true
 }
@@ -102,6 +105,11 @@ func (s *sim) previewProtect() bool {
 			return change.History, err
 		},
 	})
+	for _, other := range s.listTasks(s.at) {
+		if other.Target == t.Target && other.Policy != "" {
+			s.placeRules[other.Name] = other.KeepTarget != s.policyCalled(other.Policy).KeepTarget
+		}
+	}
 	return true
 }
 

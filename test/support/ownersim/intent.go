@@ -29,6 +29,7 @@ type intent struct {
 	released   map[btrfs.UUID]bool   // origins that the owner no longer needs as a base
 	relays     map[replicaID]bool    // the replicas for which the owner has added a relay
 	exceptions map[string]bool       // the tasks to which the owner has given a retention of their own; see checkPreview
+	placeRules map[string]bool       // the tasks to whose place the owner has given a retention
 }
 
 func newIntent() intent {
@@ -38,7 +39,7 @@ func newIntent() intent {
 		condemned: map[btrfs.UUID]bool{}, forsaken: map[int]int{}, guarded: map[content]bool{},
 		pinned: map[btrfs.UUID]string{}, promotions: map[btrfs.UUID]volume{},
 		sentInFull: map[*node]bool{}, released: map[btrfs.UUID]bool{}, relays: map[replicaID]bool{},
-		exceptions: map[string]bool{},
+		exceptions: map[string]bool{}, placeRules: map[string]bool{},
 	}
 }
 

@@ -226,10 +226,17 @@ func (s *sim) checkPromisedSettings(c previewed, p promise, before []control.Tas
 		case !exists: // it was archived
 		case got != want:
 			s.fail("%s has %+v, but the preview said %+v", t.Name, got, want)
+		case c.keepsPlaces && s.placeRules[t.Name] && !hasException:
+			if !covers(got.KeepTarget, t.KeepTarget) {
+				s.fail("a policy shortened the history of the place of %s from %s to %s", t.Name, t.KeepTarget, got.KeepTarget)
+			}
 		case hasException && c.ofPolicy && !covers(got.KeepTarget, t.KeepTarget):
 			s.fail("a policy shortened the history of %s from %s to %s", t.Name, t.KeepTarget, got.KeepTarget)
 		case !hasException && c.wants != nil && c.wants(t) && !isRetention(got.KeepTarget, c.rules):
 			s.fail("%s has %s, although the owner asked for %s", t.Name, got.KeepTarget, c.rules)
+		}
+		if exists && s.placeRules[t.Name] && t.Policy != "" && got.KeepTarget == s.policyCalled(t.Policy).KeepTarget {
+			delete(s.placeRules, t.Name) // the policy has caught up with it
 		}
 		if hasException && exists && got.KeepTarget != t.KeepTarget {
 			s.exceptions[t.Name] = s.isListed(t.Name) // the policy may have caught up with it
