@@ -44,7 +44,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	}
 	change, err := a.addTask(ctx, req, ends)
 	if err == nil && !req.DryRun && bringsParts(req, ends) {
-		change, err = a.withParts(ctx, change, ends.Share)
+		change, err = a.withParts(ctx, change, ends)
 	}
 	if err != nil {
 		return control.TaskChange{}, err
@@ -59,7 +59,7 @@ func bringsParts(req control.AddTask, ends tasks.Ends) bool {
 }
 
 // withParts adds the tasks for the nested subvolumes of a new task's share. Its warning then names only those that got none.
-func (a *API) withParts(ctx context.Context, change control.TaskChange, share btrfs.Share) (control.TaskChange, error) {
+func (a *API) withParts(ctx context.Context, change control.TaskChange, ends tasks.Ends) (control.TaskChange, error) {
 	if err := a.svc.Policies.Reconcile(ctx); err != nil {
 		return control.TaskChange{}, err
 	}
@@ -72,22 +72,27 @@ func (a *API) withParts(ctx context.Context, change control.TaskChange, share bt
 		return change, nil
 	}
 	var covered []string
-	for _, part := range partTasks(all, all[i], share) {
+	for _, part := range partTasks(ctx, all, all[i], ends) {
 		change.Nested = append(change.Nested, a.svc.View.Task(part))
 		covered = append(covered, part.Share)
 	}
-	change.Warnings = narrowNestedWarning(change.Warnings, share, covered)
+	change.Warnings = narrowNestedWarning(change.Warnings, ends.Share, covered)
 	return change, nil
 }
 
-// partTasks returns the enabled tasks that copy the nested subvolumes of share to the place of outer.
-func partTasks(all []state.Task, outer state.Task, share btrfs.Share) (parts []state.Task) {
-	for _, rel := range share.Nested {
-		isOfPart := func(t state.Task) bool {
-			return t.Enabled && t.Pool == outer.Pool && t.Share == share.Name+"/"+rel && t.Place() == outer.Place()
+// partTasks returns the enabled tasks that copy the nested subvolumes of a share to the place of outer. They have the present
+// names of those subvolumes, which are stored only with the next run.
+func partTasks(ctx context.Context, all []state.Task, outer state.Task, ends tasks.Ends) (parts []state.Task) {
+	for _, rel := range ends.Share.Nested {
+		part, err := ends.Pool.Share(ctx, ends.Share.Name+"/"+rel)
+		if err != nil { // the warning then names it
+			continue
 		}
+		isOfPart := func(t state.Task) bool { return t.Enabled && t.ShareUUID == part.UUID && t.Place() == outer.Place() }
 		if n := slices.IndexFunc(all, isOfPart); n >= 0 {
-			parts = append(parts, all[n])
+			found := all[n]
+			found.Share = part.Name
+			parts = append(parts, found)
 		}
 	}
 	return parts
@@ -191,7 +196,7 @@ func (a *API) previewWithParts(
 	}
 	parts := byTask[added.Task.Name]
 	var names, paths, covered []string
-	for _, part := range partTasks(all, added.Task, ends.Share) {
+	for _, part := range partTasks(ctx, all, added.Task, ends) {
 		covered = append(covered, part.Share)
 	}
 	for _, part := range parts {

@@ -65,6 +65,21 @@ func TestExclusion_OfAJustRenamedShareStopsItsCopy(t *testing.T) {
 	})
 }
 
+func TestAddTask_NamesAPartThatWasRenamedWhileExcluded(t *testing.T) {
+	withUnprotected(t, "photos", func(a, _ *meshtest.Member) {
+		a.NewShare("photos/raw", nil)
+		a.MustProtect(control.SetPolicy{})
+		a.MustEditPolicy(control.SetPolicy{Exclude: []string{"photos"}})
+		a.Move("photos", "pictures")
+		time.Sleep(time.Minute)
+		added, err := a.API.AddTask(a.Ctx(), control.AddTask{Share: "pictures", To: "nas-b", EverySeconds: 3600})
+		a.Check(err)
+		if len(added.Nested) != 1 || added.Nested[0].Share != "pictures/raw" || len(added.Warnings) > 0 {
+			t.Errorf("the parts are %+v, and the warnings %q", added.Nested, added.Warnings)
+		}
+	})
+}
+
 func TestExclusion_ThatCannotWorkChangesNothing(t *testing.T) {
 	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.Write("docs", map[string]string{"private/diary": "secret", "apps/config": "1"})
