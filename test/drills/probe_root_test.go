@@ -143,7 +143,10 @@ func (d *drill) checkSyntax(h hint, reason string) error {
 // namesAbsent reports whether a text mentions an appliance that is off or hangs, or a disk that is unplugged.
 func (d *drill) namesAbsent(text string) bool {
 	isOff := func(a *appliance) bool { return !a.isRunning() && strings.Contains(text, a.name) }
-	isUnplugged := func(p *place) bool { return !p.isAvailable() && strings.Contains(text, p.String()) }
+	isUnplugged := func(p *place) bool {
+		isNamedVault := p.kind == usbVault && strings.Contains(text, "vault "+p.disk.label+" ") // sentences do not use its address
+		return !p.isAvailable() && (isNamedVault || strings.Contains(text, p.String()))
+	}
 	return slices.ContainsFunc(d.appliances, isOff) || slices.ContainsFunc(d.places, isUnplugged)
 }
 
