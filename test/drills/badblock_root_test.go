@@ -5,6 +5,7 @@ package drills
 import (
 	"crypto/rand"
 	"os"
+	"slices"
 	"strings"
 
 	"btrmesh/test/support/btrfstest"
@@ -22,6 +23,10 @@ func (d *drill) sufferBadBlock() {
 	btrfstest.CorruptImage(d.t, d.live.tank.image, []byte(marker))
 	d.work()
 	d.sync()
+	if !slices.ContainsFunc(d.places, (*place).isAvailable) { // only a run that reaches a place reads the file
+		d.bringBack()
+		d.sync()
+	}
 
 	isNamed := false
 	for _, w := range d.live.warnings() {
