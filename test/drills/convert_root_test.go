@@ -47,7 +47,7 @@ func (d *drill) convertFolders() {
 			d.fail(hintsLeadHome, "no rollback leads to the time before the conversion: %s", r)
 		}
 		for _, p := range d.places {
-			if !p.isAvailable() && !strings.Contains(r.output(), p.String()+" is away") {
+			if !p.isAvailable() && !strings.Contains(r.output(), p.name()+" is away") {
 				d.fail(hintsLeadHome, "the rollback does not say that %s may have a closer snapshot: %s", p, r)
 			}
 		}

@@ -25,6 +25,14 @@ type place struct {
 
 func (p *place) String() string { return p.host.name + ":" + p.pool() }
 
+// name returns what the messages of its host call the place.
+func (p *place) name() string {
+	if p.kind == usbVault {
+		return p.disk.label
+	}
+	return p.String()
+}
+
 func (p *place) pool() string {
 	if p.kind == usbVault {
 		return "vault/" + p.disk.label
