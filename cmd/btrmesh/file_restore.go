@@ -80,8 +80,21 @@ func (s *session) restoreFile(req fileapi.RestoreFile, fromDisk diskHandler[file
 	case s.json:
 		return s.raw(progress.last.Raw)
 	default:
-		return s.block(s.fileRestoreLines(result)...)
+		return cmp.Or(s.nameGaps(progress.last.Head), s.block(s.fileRestoreLines(result)...))
 	}
+}
+
+// nameGaps names the places that a restore has not searched, unless its warnings do. It does so even with --quiet,
+// because they may have a newer version.
+func (s *session) nameGaps(h control.Head) error {
+	var lines []string
+	for _, gap := range h.Silent {
+		if !gap.Away || s.has(flagQuiet) {
+			lines = append(lines, say.Silence(gap, h.Time).String())
+		}
+	}
+	_, err := io.WriteString(s.err.w, plain(lines...))
+	return err
 }
 
 func restoreFromDisk(ctx context.Context, disk *browse.Backup, req fileapi.RestoreFile, send func(fileapi.FileRestore) error) error {
@@ -93,13 +106,13 @@ func (s *session) fileRestoreLines(r fileapi.FileRestore) []string {
 	what := fmt.Sprintf("%s from %s on %s", r.To, s.snapshotLabel(r.FileSnapshot), enumerate(s.places(r.Locations...), "and"))
 	switch {
 	case r.Unchanged:
-		return []string{say.FileRestored(r) + "."}
+		return append([]string{say.FileRestored(r) + "."}, restoreWarnings(r)...)
 	case r.MissingOnly:
 		return s.missingLines(r)
 	case !r.Done && r.Overwrites:
-		return append([]string{"Would overwrite " + what + " (nothing changed)"}, earlierNote(r)...)
+		return slices.Concat([]string{"Would overwrite " + what + " (nothing changed)"}, earlierNote(r), restoreWarnings(r))
 	case !r.Done:
-		return append([]string{"Would restore " + what + " (nothing changed)"}, earlierNote(r)...)
+		return slices.Concat([]string{"Would restore " + what + " (nothing changed)"}, earlierNote(r), restoreWarnings(r))
 	}
 	figures := []string{s.Units.Size(r.DoneBytes)}
 	if r.Type == fileapi.FileDirectory {
@@ -133,7 +146,11 @@ func restoreNotes(r fileapi.FileRestore) (lines []string) {
 	if undo := say.UndoRestore(r); !undo.IsZero() {
 		lines = append(lines, detail("undo", undo.String()))
 	}
-	return append(lines, each(phrase.Strings(r.Warnings), func(w string) string { return detail("warning", w) })...)
+	return append(lines, restoreWarnings(r)...)
+}
+
+func restoreWarnings(r fileapi.FileRestore) []string {
+	return each(phrase.Strings(r.Warnings), func(w string) string { return detail("warning", w) })
 }
 
 // missingLines describes a restore of the missing entries of a directory.
@@ -202,10 +219,6 @@ func (p *restoreProgress) update(a control.Answer[fileapi.FileRestore]) error {
 		return nil
 	case p.started.IsZero():
 		p.started, p.printed = time.Now(), time.Now()
-		// Even with --quiet: a copy that was not searched may have a newer version.
-		gaps := each(a.Silent, func(one problem.Silence) string { return say.Silence(one, a.Time).String() })
-		_, err := io.WriteString(p.err.w, plain(gaps...))
-		return err
 	case p.err.terminal && !p.has(flagQuiet):
 		p.painted = true
 		_, err := io.WriteString(p.err.w, eraseLine+shell.Plain(shorten(p.figures(a.Value), p.err.width)))

@@ -36,7 +36,7 @@ func (d *bundle) knownWarnings(ctx context.Context) (warnings []phrase.Text) {
 		}
 		warnings = append(warnings, phrase.Each(t.journalWarnings(ctx))...)
 	}
-	return slices.Concat(warnings, d.warnings, phrase.Each(d.history.library.excusedWarnings()))
+	return slices.Concat(warnings, d.warnings, d.history.library.excusedWarnings())
 }
 
 // archiveWriter writes one of the formats.

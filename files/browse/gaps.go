@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/snapshot/model"
+	"btrmesh/internal/phrase"
 	"btrmesh/internal/problem"
 	"btrmesh/internal/step"
 )
@@ -33,16 +34,23 @@ func (l *library) need(at Location) {
 	}
 }
 
-// awaitsPlace reports whether a location that is away on purpose may change the answer.
-func (l *library) awaitsPlace() bool {
+// dependsOnAway reports whether a location that is away on purpose may change the answer.
+func (l *library) dependsOnAway() bool {
 	return slices.Contains(slices.Collect(maps.Values(l.excused)), Away)
 }
 
+// awaitsPlace is like dependsOnAway, but false while another location that may be away has its turn. Disks that take turns
+// are never all there, so no repetition of a command could search them all.
+func (h *history) awaitsPlace() bool {
+	hasItsTurn := func(at *holder) bool { return at.Excuse == Away && (at.Err == nil || errors.Is(at.Err, ErrNoReplica)) }
+	return h.library.dependsOnAway() && !slices.ContainsFunc(h.holders, hasItsTurn)
+}
+
 // excusedWarnings names the excused locations that may change the answer.
-func (l *library) excusedWarnings() []string {
-	var warnings []string
+func (l *library) excusedWarnings() []phrase.Text {
+	var warnings []phrase.Text
 	for _, name := range slices.Sorted(maps.Keys(l.excused)) {
-		warnings = append(warnings, name+" is away, and may have other files or newer versions")
+		warnings = append(warnings, phrase.Sprintf("%s is away, and may have other files or newer versions", phrase.PlaceAt(name)))
 	}
 	return warnings
 }

@@ -93,3 +93,37 @@ func TestRestore_PlaceThatIsAwayCountsIfItCouldChangeTheResult(t *testing.T) {
 		})
 	}
 }
+
+func TestRestore_OnlyNamesTheAbsentDiskOfARotation(t *testing.T) {
+	for name, req := range map[string]fileapi.RestoreFile{
+		"nothing is missing here": {Path: "photos/whole"},
+		"missing files":           {Path: "photos"},
+		"a deleted folder":        {Path: "photos/gone"},
+		"a dry run":               {Path: "photos", DryRun: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, "mkdir whole gone; echo 1 >gone/file", "mkdir whole")
+			f.shell(f.share, "mkdir whole")
+			online := f.Shares[0].Locations
+			f.Shares[0].Locations = func(ctx context.Context) []Location {
+				return append(online(ctx),
+					Location{Appliance: "nas-a", Pool: "vault/blue", Err: ErrNoReplica, Excuse: Away},
+					Location{Appliance: "nas-a", Pool: "vault/red", Err: errors.New("away"), Excuse: Away})
+			}
+			var last fileapi.FileRestore
+			err := f.Restore(t.Context(), req, func(r fileapi.FileRestore) error {
+				last = r
+				return nil
+			})
+			if err != nil || !last.MayLackFiles || last.Done == req.DryRun {
+				t.Fatalf("the restore ended with %+v and the error %v", last, err)
+			}
+			if len(last.Warnings) != 1 || last.Warnings[0].String() != "red is away, and may have other files or newer versions" {
+				t.Errorf("the warnings are %q", last.Warnings)
+			}
+			if req.Path != "photos/whole" && !req.DryRun {
+				f.shell(f.share, "cat gone/file")
+			}
+		})
+	}
+}

@@ -140,17 +140,20 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	r.reportReceipt()
 	r.reportLeft()
 	r.warn(phrase.Of(describeLosses(r.lost)))
-	r.status.Warnings = append(r.status.Warnings, phrase.Each(h.library.excusedWarnings())...)
+	r.status.MayLackFiles = h.library.dependsOnAway()
+	h.noteGaps(ctx)
 	if err != nil {
 		return r.withUndo(dest.explain(err))
 	}
 	if req.DryRun {
-		return r.shortfall("would be")
-	}
-	if err := r.shortfall("was"); err != nil {
+		if err := r.shortfall("would be"); err != nil || len(h.library.excused) == 0 {
+			return err
+		}
+	} else if err := r.shortfall("was"); err != nil {
 		return cmp.Or(send(r.status), r.withUndo(err))
 	}
-	r.status.Done = true
+	r.status.Warnings = append(r.status.Warnings, h.library.excusedWarnings()...) // an error names those places itself
+	r.status.Done = !req.DryRun
 	return send(r.status)
 }
 

@@ -72,7 +72,7 @@ type Excuse int
 // The excuses.
 const (
 	NoExcuse Excuse = iota
-	Away            // it will return, so a restore whose result it could change is incomplete
+	Away            // it will return; see awaitsPlace
 	Retired         // its task is archived
 )
 

@@ -13,7 +13,7 @@ const repeatLater = "repeat the command once the missing place is back"
 // shortfall returns the error for a restore that lacks files or may not be the newest, or nil. tense precedes "restored".
 func (r *restoring) shortfall(tense string) error {
 	var e *problem.Error
-	isUncertain := r.history.isIncomplete() || r.history.library.awaitsPlace()
+	isUncertain := r.history.isIncomplete() || r.history.awaitsPlace()
 	switch {
 	case !r.skipped.IsZero():
 		e = r.skipped.Explain(r.dest.name)

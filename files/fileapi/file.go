@@ -244,6 +244,8 @@ type FileRestore struct {
 
 	ResumedBytes int64 `json:"resumed_bytes,omitempty"` // the part of DoneBytes that an interrupted restore had fetched
 
+	MayLackFiles bool `json:"may_lack_files,omitempty"` // a place that is away may have other files or newer versions
+
 	EarlierPaths int64 `json:"earlier_paths,omitempty"` // of a deleted folder, those that come from snapshots before Snapshot
 
 	Unchanged     bool   `json:"unchanged,omitempty"`      // there is no other accepted version, so nothing was written

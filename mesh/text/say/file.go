@@ -14,6 +14,8 @@ import (
 // FileRestored states the outcome of a restore of files, without a final period.
 func FileRestored(r fileapi.FileRestore) string {
 	switch {
+	case r.MayLackFiles && (r.Unchanged || (r.MissingOnly && r.MissingPaths == 0)):
+		return "The places that are here have nothing to restore for " + r.To
 	case r.Unchanged:
 		return r.To + " is the same as its newest version, so there is nothing to restore"
 	case r.MissingOnly && r.MissingPaths == 0 && r.SkippedMoved:
