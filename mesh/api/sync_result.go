@@ -20,13 +20,14 @@ import (
 	"btrmesh/state"
 )
 
-// adviseOnMissing gives the copies of missing shares the hints of status. A run cannot tell why its share is gone.
+// adviseOnMissing gives the copies of missing shares the hints of status. A run cannot tell why its share is gone,
+// and no run notices it while the place is away.
 func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Protection) {
 	missing := seq.Filter(assessed, func(p health.Protection) bool { return p.Status == health.Deleted })
 	outline := sharetree.Arrange(missing, func(p health.Protection) (string, string) { return p.PoolName, p.Name })
 	failed := map[string]*control.SyncCopy{} // by task
 	for i, c := range copies {
-		if c.Error != nil && slices.Contains(missingShareCodes, c.Error.Code) {
+		if c.Error != nil && (c.Result == control.ResultAway || slices.Contains(missingShareCodes, c.Error.Code)) {
 			failed[c.Task] = &copies[i]
 		}
 	}
@@ -36,6 +37,9 @@ func (a *API) adviseOnMissing(copies []control.SyncCopy, assessed []health.Prote
 			c := failed[t.Name]
 			if c == nil {
 				continue
+			}
+			if c.Result == control.ResultAway && p.Severity != health.OK { // the return of the place would not help
+				c.Error = problem.Errorf(problem.CodeShareNotFound, "%s", a.svc.View.ShareCondition(p).Text)
 			}
 			if steps := a.svc.View.Adviser.ForRunOfGone(whole, t, c.Error.Code == problem.CodeNotASubvolume); len(steps) > 0 {
 				c.Error = copyOfError(c.Error)
