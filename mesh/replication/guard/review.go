@@ -292,7 +292,8 @@ func (r review) watch(baselines []baseline) error {
 	return nil
 }
 
-// excuse returns v without its alarm if the last snapshot of entries is the result of a recovery or a conversion.
+// excuse returns v without its alarm if the last snapshot of entries is the result of a recovery or a conversion,
+// or if the alarm about newer work already keeps the same snapshot.
 func (r review) excuse(ctx context.Context, v verdict, entries []catalog.Entry, baselines []baseline) (verdict, error) {
 	if !slices.ContainsFunc(v.pins, newPin.isAlarm) {
 		return v, nil
@@ -305,7 +306,10 @@ func (r review) excuse(ctx context.Context, v verdict, entries []catalog.Entry, 
 	if err != nil {
 		return verdict{}, err
 	}
-	if recovered || (converted && !v.isAttack) {
+	kept := v.pins[len(v.pins)-1] // by withoutAlarm
+	isNewerWork := kept.Alarm && slices.ContainsFunc(entries, func(e catalog.Entry) bool { return e.Local == kept.Snapshot && e.Abandoned })
+	isExplained := converted || isNewerWork
+	if recovered || (isExplained && !v.isAttack) {
 		v.pins = withoutAlarm(v.pins)
 	}
 	return v, nil
