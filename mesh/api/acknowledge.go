@@ -46,11 +46,6 @@ func (a *API) acknowledgeLocal(ctx context.Context, req control.Acknowledge) (co
 	if err != nil {
 		return control.Acknowledged{}, err
 	}
-	if req.NewerWork && len(subjects) == 0 {
-		if err := a.checkNoneAway(inv, isWanted); err != nil {
-			return control.Acknowledged{}, err
-		}
-	}
 	done := control.Acknowledged{Changes: []control.SnapshotChange{}}
 	if req.Routine {
 		if done.Routines, err = a.declareRoutines(ctx, inv, req); err != nil {
@@ -78,6 +73,11 @@ func (a *API) acknowledgeLocal(ctx context.Context, req control.Acknowledge) (co
 	if kind == model.MassChange {
 		done.Accepted, done.Elsewhere, err = a.acceptAlarms(inv, isWanted, req.Dry)
 		if err != nil {
+			return control.Acknowledged{}, err
+		}
+	}
+	if isInVain := len(subjects) == 0 && len(done.Accepted) == 0; isInVain && !req.Routine {
+		if err := a.checkNoneAway(inv, kind, isWanted); err != nil {
 			return control.Acknowledged{}, err
 		}
 	}
@@ -153,12 +153,15 @@ func (a *API) subjectsWithSnapshot(
 	return append(subjects, named), err
 }
 
-// checkNoneAway fails if a local disk that is unplugged has a requested alarm about newer work.
-func (a *API) checkNoneAway(inv *inventory.Inventory, isWanted func(source certs.ID, share string) bool) error {
+// checkNoneAway fails if a local disk that is unplugged has a requested alarm.
+func (a *API) checkNoneAway(inv *inventory.Inventory, kind model.AlarmKind, isWanted func(source certs.ID, share string) bool) error {
+	what := "the alarm"
+	if kind == model.AbandonedBranch {
+		what = "the newer work"
+	}
 	for _, c := range inv.Copies() {
-		if c.ID.Holder == a.Me && c.Offline && hasAlarm(c.Alarms, model.AbandonedBranch) && isWanted(c.ID.Source, string(c.ID.Key)) {
-			place := a.svc.View.Place(c)
-			return problem.Errorf(problem.CodePoolAbsent, "the newer work is on %s. Plug that in, and repeat the command.", phrase.PlaceAt(place)).
+		if c.ID.Holder == a.Me && c.Offline && hasAlarm(c.Alarms, kind) && isWanted(c.ID.Source, string(c.ID.Key)) {
+			return problem.Errorf(problem.CodePoolAbsent, "%s is on %s. Plug that in, and repeat the command.", what, a.svc.View.PlaceName(c)).
 				Hint(advice.GiveUp(c.PoolName))
 		}
 	}

@@ -68,13 +68,17 @@ func (s *Server) acknowledgeNewerWork(r *http.Request) (*form.Form, error) {
 	trial := req
 	trial.Dry = dryRun
 	would, err := s.API.Acknowledge(r.Context(), trial)
+	firstStep, err := stepForAbsentDisk(err)
 	if err != nil {
 		return nil, err
 	}
 	f := oneButtonEverywhere("Give up the newer work", "Gave up the newer work", s.API.Acknowledge, req, othersOfAcknowledgement)
 	f.Danger = true
 	elsewhere, _ := plannedOnOthers(s, would.Others, planOfAcknowledgement)
-	f.Intro = phrase.Each(append(s.plannedEffect(would.Plan), elsewhere...))
+	f.Intro = firstStep
+	if firstStep == nil {
+		f.Intro = phrase.Each(append(s.plannedEffect(would.Plan), elsewhere...))
+	}
 	f.Intro = append(f.Intro, "Restore it first if you need it, because retention may then delete it.")
 	return f, nil
 }

@@ -173,7 +173,7 @@ func (p movePlan) fileChanges() (list []string) {
 		case !c.InPlace:
 			list = append(list, c.Subject()+" is created again.")
 		case c.FetchedFrom != "":
-			list = append(list, c.Subject()+" is first fetched from "+c.FetchedFrom+", so its files are not counted here.")
+			list = append(list, c.Subject()+" is first fetched from "+p.Target(c.FetchedFrom)+", so its files are not counted here.")
 		}
 	}
 	if !isCounted {

@@ -128,14 +128,24 @@ func (s *Server) unpinSnapshot(r *http.Request) (*form.Form, error) {
 
 func (s *Server) acknowledgeSnapshot(r *http.Request) (*form.Form, error) {
 	what, err := s.describeSnapshot(r)
+	firstStep, err := stepForAbsentDisk(err)
 	if err != nil {
 		return nil, err
 	}
 	req := control.Acknowledge{Shares: []string{param(r, "share")}, Snapshot: param(r, "snapshot")}
 	f := oneButtonEverywhere("End the warning", "Ended the warning", s.API.Acknowledge, req, othersOfAcknowledgement)
-	f.Title = "End the warning about " + what + "?"
-	f.Intro = []phrase.Text{"It may then be deleted automatically. Restore what you need from it first."}
+	f.Title = "End the warning about " + cmp.Or(what, "this restore point") + "?"
+	f.Intro = append(firstStep, "It may then be deleted automatically. Restore what you need from it first.")
 	return f, nil
+}
+
+// stepForAbsentDisk turns the error about a disk that is away into the first sentence of a form, because a warning offers
+// that form before the disk is back. It returns any other error.
+func stepForAbsentDisk(err error) ([]phrase.Text, error) {
+	if err != nil && problem.AsError(err).Code == problem.CodePoolAbsent {
+		return []phrase.Text{"The disk with this restore point is away. Plug it in before you continue."}, nil
+	}
+	return nil, err
 }
 
 func (s *Server) deleteSnapshot(r *http.Request) (*form.Form, error) {

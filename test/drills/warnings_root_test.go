@@ -55,7 +55,7 @@ func (d *drill) pasteStatusHint() bool {
 		for _, w := range a.warnings() {
 			d.note("%s warns: %s %q", a.name, w.Text, w.Hints)
 			for _, p := range d.placesOf(usbPool, usbVault) {
-				if slices.Contains(w.Hints, "first plug in "+p.String()) {
+				if slices.Contains(w.Hints, "first plug in "+p.name()) {
 					d.attach(p)
 				}
 			}

@@ -76,6 +76,9 @@ func (v *Vault) diagnose(err error) (problem string, hints hint.List) {
 			addAgain.Intro("if your friend's disk was replaced, to copy everything again"),
 			step.RecoverFrom(location).WithBlank("--as-of", "TIME").Intro("if an attacker has deleted it"),
 		}
+	case isOtherVault(err) && state.Location.IsDirectory():
+		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location),
+			hint.List{hint.Say("plug in and mount the disk of %s", v.name), hint.VaultList}
 	case isOtherVault(err):
 		return fmt.Sprintf("vault %s is not at %s, which holds another vault", v.name, location), hint.List{hint.VaultList}
 	case errors.Is(err, stall.ErrSilent):

@@ -148,7 +148,7 @@ type alarmPlace struct {
 	share           string
 	pool            string       // of the share
 	holder, replica string       // replica is empty for a local share
-	unplugged       string       // the place, if its disk is away
+	unplugged       phrase.Text  // the place, if its disk is away
 	giveUp          hint.List    // that disk
 	others          []alarmPlace // all that have alarms
 	node            *sharetree.Node[alarmPlace]
@@ -236,7 +236,7 @@ func (svc *Service) replicaAlarms(tree *sharetree.Tree, c inventory.Copy) alarmP
 		},
 	}
 	if isAway {
-		at.unplugged = at.place
+		at.unplugged = svc.View.PlaceName(c)
 		at.giveUp = svc.View.Adviser.ForAbsentCopy(tree.Inventory, c)
 	}
 	if c.Offline {
