@@ -38,6 +38,11 @@ func (p *Pool) Changed(
 	if err := SyncFS(dir); err != nil {
 		return nil, 0, err
 	}
+	around, err := readEnclosing(p.dir, since.ID)
+	if err != nil {
+		return nil, 0, err
+	}
+	taken := around.at(since.ID).Subvolume
 	private := p.privateInodesOf(share)
 	for it, err := range fstree.SearchSince(p.dir, share.ID, since.OTransID+1, fstree.Key{}, fstree.LastKey()) {
 		if err == nil && ctx.Err() != nil {
@@ -62,8 +67,14 @@ func (p *Pool) Changed(
 			return files, count, err
 		}
 		isNew := err != nil || before.Created != now.Created
-		if !isNew && before.Ctime.Equal(now.Ctime) {
-			continue // only read or deduplicated
+		if !isNew && before.Ctime.Equal(now.Ctime) && before.Size == now.Size {
+			isWritten, err := p.wasWrittenDuring(taken, fstree.InodeID{Tree: share.ID, Number: it.ID}, now.Ctime)
+			if err != nil {
+				return files, count, err
+			}
+			if !isWritten {
+				continue // only read or deduplicated
+			}
 		}
 		count++
 		if len(files) == limit {
@@ -76,6 +87,26 @@ func (p *Pool) Changed(
 		files = append(files, ChangedFile{Path: at, New: isNew, Size: int64(now.Size), Modified: now.Mtime})
 	}
 	return files, count, nil
+}
+
+// maxWriteDelay is a bound on the time from a write that a snapshot fails to flush to that snapshot.
+const maxWriteDelay = time.Minute
+
+// wasWrittenDuring reports whether a file has data that a snapshot lacks, although both have the same ctime. That happens to a write
+// between the flush and the commit of the snapshot. An older file gets new extents only from deduplication or defragmentation.
+func (p *Pool) wasWrittenDuring(snapshot Subvolume, file fstree.InodeID, ctime time.Time) (bool, error) {
+	if ctime.Before(snapshot.OTime.Add(-maxWriteDelay)) {
+		return false, nil
+	}
+	for it, err := range fstree.Items(p.dir, file.Tree, file.Number, fstree.TypeExtentData) {
+		if err != nil {
+			return false, err
+		}
+		if extent, ok := fstree.FileExtentOf(it); ok && extent.Generation > snapshot.OTransID {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // Generation flushes dirty data and returns the transaction that last changed the share's data,

@@ -3,15 +3,20 @@
 package btrfs_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs"
 	"btrmesh/test/support/pooltest"
 )
 
@@ -64,5 +69,63 @@ func TestChanged_ListsNewAndModifiedFiles(t *testing.T) {
 	}
 	if files, count, err = p.Changed(t.Context(), share, snap, 2); len(files) != 2 || count != len(want) || err != nil {
 		t.Errorf("with limit 2: count %d, files %+v, %v", count, files, err)
+	}
+}
+
+// A snapshot flushes the share before it is committed. It has the times of the writes in between, but not their data.
+func TestChanged_ListsFilesWrittenDuringTheSnapshot(t *testing.T) {
+	p := pooltest.NewPool(t, "")
+	for round := range 12 { // not every snapshot meets a write
+		checkWritesDuringSnapshot(t, p, pooltest.NewShare(t, p, fmt.Sprint("share-", round)))
+	}
+}
+
+func checkWritesDuringSnapshot(t *testing.T, p *btrfs.Pool, share btrfs.Share) {
+	t.Helper()
+	const count = 200
+	dir := filepath.Join(p.Path(), share.Name)
+	later := bytes.Repeat([]byte("b"), 5000)
+	write := func(name string, data []byte) error { // without truncating, so that the size stays
+		file, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY|os.O_CREATE, 0o644)
+		if err != nil {
+			return err
+		}
+		_, err = file.Write(data)
+		return errors.Join(err, file.Close())
+	}
+	for i := range count {
+		pooltest.Must(t, write(fmt.Sprint("old-", i), bytes.Repeat([]byte("a"), len(later))))
+	}
+	_, err := p.Generation(t.Context(), share) // flushes it
+	pooltest.Must(t, err)
+
+	var written []string
+	var client sync.WaitGroup
+	var isTaken atomic.Bool
+	client.Go(func() {
+		for i := 0; i < count && !isTaken.Load(); i++ {
+			for _, name := range []string{fmt.Sprint("old-", i), fmt.Sprint("new-", i)} {
+				if err := write(name, later); err != nil {
+					t.Error(err)
+					return
+				}
+				written = append(written, name)
+			}
+			time.Sleep(100 * time.Microsecond)
+		}
+	})
+	defer client.Wait()
+	snap := pooltest.Snapshot(t, p, share, "task")
+	isTaken.Store(true)
+	client.Wait()
+
+	files, _, err := p.Changed(t.Context(), share, snap, len(written))
+	pooltest.Must(t, err)
+	for _, name := range written {
+		saved, _ := os.ReadFile(filepath.Join(p.Path(), snap.Path(), name)) // the snapshot may lack the file
+		isListed := slices.ContainsFunc(files, func(f btrfs.ChangedFile) bool { return f.Path == name })
+		if !isListed && !bytes.Equal(saved, later) {
+			t.Errorf("%s is not listed, although the snapshot lacks its data", name)
+		}
 	}
 }
