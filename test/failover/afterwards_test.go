@@ -108,3 +108,24 @@ func TestHandover_HintUndoesAllShares(t *testing.T) {
 		}
 	})
 }
+
+func TestHandover_HintsOnlySharesThatHaveNotBeenTakenOver(t *testing.T) {
+	meshtest.WithQuickStart(t, func(_ *meshtest.Cluster, a, b *meshtest.Member) {
+		wantNext := func(o control.ShareOperation, want ...string) {
+			t.Helper()
+			if got := o.Next.Strings(); !slices.EqualFunc(got, want, strings.HasSuffix) {
+				t.Errorf("the hints are %q, want %q", got, want)
+			}
+		}
+		a.Grant(b)
+		a.HandOverAll(b)
+		b.Succeeds(b.TryFailover(a))
+		wantNext(a.HandOverAll(b))
+
+		handOver(b, a, "docs")
+		a.Succeeds(tryFailback(a, b, "docs"))
+		wantNext(b.HandOverAll(a), "failback photos --from nas-b", "handover photos --undo")
+		a.Succeeds(tryFailback(a, b, "photos"))
+		wantNext(b.HandOverAll(a))
+	})
+}

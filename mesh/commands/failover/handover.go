@@ -113,8 +113,19 @@ func (h *handingOver) run(ctx context.Context) error {
 		notice := finding.Of(finding.HandoverUnsent{Appliance: h.req.Target.Name, Pool: pool, Successor: h.Name()})
 		h.result.Notices = append(h.result.Notices, notice)
 	}
-	h.result.Next = h.adviser().AfterHandover(links, len(h.req.Shares) == 0)
+	h.result.Next = h.adviser().AfterHandover(h.withLatestReports(links), len(h.req.Shares) == 0)
 	return h.result.Failure()
+}
+
+// withLatestReports returns the links in a tree that includes the answers to checkStillHeld, which show an earlier takeover.
+func (h *handingOver) withLatestReports(links []sharetree.Link) (latest []sharetree.Link) {
+	tree := h.treeWith(h.req.Target)
+	for _, l := range links {
+		if found, exists := tree.LinkOf(l.Task); exists {
+			latest = append(latest, found)
+		}
+	}
+	return latest
 }
 
 func allows(remote []wire.PoolInfo, t state.Task) bool {

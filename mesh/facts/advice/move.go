@@ -66,8 +66,15 @@ func (a Adviser) takeOver(l sharetree.Link, names []string) hint.Hint {
 }
 
 // AfterHandover returns the steps that follow the handover of whole shares along links with the same ends. isAll tells
-// whether the owner gave --all.
+// whether the owner gave --all. A share that the target has already taken over has no step left, and no undo.
 func (a Adviser) AfterHandover(links []sharetree.Link, isAll bool) (steps hint.List) {
+	links = seq.Filter(links, func(l sharetree.Link) bool {
+		hasArrived := l.HasSentLast() && (l.IsTakenOver() || l.IsOutdated())
+		return !hasArrived
+	})
+	if len(links) == 0 {
+		return nil
+	}
 	for _, leadsHome := range []bool{true, false} {
 		same := seq.Filter(links, func(l sharetree.Link) bool { return l.LeadsHome() == leadsHome })
 		if len(same) == 0 {
