@@ -135,6 +135,22 @@ func (t *takingOver) warnOfOriginals(replicas []inventory.Replica) {
 	}
 }
 
+// warnOfLateWrites names the shares that clients have changed since their handover, as they can on Rockstor. It comes last, and asks
+// the source again, to include the writes during the takeover.
+func (t *takingOver) warnOfLateWrites(ctx context.Context) {
+	source := t.req.Source
+	if !t.dry && t.reachable && slices.ContainsFunc(t.senders(), sharetree.Link.HasSentLast) {
+		if _, err := t.Inventory.Ask(ctx, source.ID); err != nil { // status reports those writes later
+			t.Log.Warn("late writes not checked", "peer", source.Name, "err", err)
+		}
+	}
+	for _, l := range t.senders() {
+		if l.HasSentLast() && l.Drift == inventory.Diverged {
+			t.result.Notices = append(t.result.Notices, finding.Of(finding.LateWrites{Appliance: source.Name, Share: l.ShareName, Task: l.Name}))
+		}
+	}
+}
+
 func (t *takingOver) keepClientsAway() hint.Hint {
 	return hint.Status.AsRoot().On(t.req.Source.Name).Intro("Keep clients away from it, and see")
 }

@@ -122,6 +122,7 @@ func (t *takingOver) run(ctx context.Context) error {
 	}
 	t.protectAll(ctx, taken) // afterwards, so that no share stays unavailable meanwhile
 	t.announce(ctx)
+	t.warnOfLateWrites(ctx)
 	if err := t.result.Failure(); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/hint"
 	"btrmesh/internal/problem"
+	"btrmesh/internal/seq"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/core/pools"
 	"btrmesh/mesh/core/runs"
@@ -87,10 +88,11 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 		mayLack := func(e catalog.Entry) bool { return e.Share == c.Share && !inv.Covers(c, e.Position()) }
 		return c.ID == replica.ID || !slices.ContainsFunc(history, mayLack)
 	}
+	elsewhere := loss.Elsewhere(inv, asked)
 	release, err := svc.Catalog.In(pool).PlanRelease(ctx, t, func(share btrfs.UUID) bool {
 		// The snapshots of an earlier subvolume stay in the replica when the task moves on.
 		archived := slices.Contains(replica.EarlierShares, share) && !replica.ObservedAt.Before(asked)
-		return archived || loss.Elsewhere(inv, asked).Has(share, hasTheWork)
+		return archived || elsewhere.Has(share, hasTheWork) || isContinued(elsewhere, share, history)
 	})
 	if err != nil {
 		return catalog.Plan{}, err
@@ -109,4 +111,10 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 	return catalog.Plan{}, problem.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
 		Fact("no appliance confirmed an intact copy of its newest state just now").
 		Hint(hint.Restore.For(t.Name).With("--at", refusal.Snapshot).With("--as", as))
+}
+
+// isContinued reports whether another subvolume has the work of all snapshots in history that were taken of share.
+func isContinued(elsewhere loss.Survey, share btrfs.UUID, history []catalog.Entry) bool {
+	own := seq.Filter(history, func(e catalog.Entry) bool { return e.Share == share })
+	return len(own) > 0 && !slices.ContainsFunc(own, func(e catalog.Entry) bool { return !elsewhere.IsContinued(e.Position()) })
 }

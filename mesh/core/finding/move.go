@@ -37,6 +37,15 @@ func (f NotHandedOver) explain(string) hint.Hint {
 	return f.Next.Introf("%s still has %s in use, and changes after its last run stay there. %s", f.Appliance, btrfs.Some(f.Shares), f.Next.Lead)
 }
 
+// LateWrites means that a share has changed after its handover, because it stayed writable.
+type LateWrites struct{ Appliance, Share, Task string }
+
+func (f LateWrites) explain(string) hint.Hint {
+	return hint.TaskConflicts.For(f.Task).On(f.Appliance).
+		Introf("%s was changed on %s after its handover, and those changes stay there. Keep clients away from it, and list them",
+			f.Share, f.Appliance)
+}
+
 // LastRunFailed means that a failover lacks changes that its source has.
 type LastRunFailed struct {
 	Appliance string

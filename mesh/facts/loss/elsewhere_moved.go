@@ -19,6 +19,12 @@ func (s Survey) HasHeir(id btrfs.UUID, state model.Position) bool {
 	return slices.ContainsFunc(s.inv.Tasks(), isHeir) || len(s.successors(state)) > 0
 }
 
+// IsContinued reports whether a copy of another subvolume is proven to have the work of a state, as after a failback. A subvolume
+// that has replaced it by hand proves nothing.
+func (s Survey) IsContinued(state model.Position) bool {
+	return slices.ContainsFunc(s.successors(state), func(next model.Position) bool { return !leavesWholly(next, state.Subvolume) })
+}
+
 // WorkLeft returns a link of each former stand-in that may have files which its home lacks, and is not known to be deleted. It
 // leads to that home if a task does.
 func WorkLeft(tree *sharetree.Tree) (links []sharetree.Link) {
