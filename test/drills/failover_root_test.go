@@ -4,6 +4,7 @@ package drills
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 )
 
@@ -198,8 +199,33 @@ func (d *drill) handBack(selections ...string) bool {
 		}
 	}
 	d.live = d.source
+	d.saveLateChanges()
 	d.work()
 	return true
+}
+
+// saveLateChanges follows docs/rockstor.md, where a share stays writable after its handover. The owner copies only the files
+// that the hint of a warning lists.
+func (d *drill) saveLateChanges() {
+	standIn := d.target()
+	if standIn.system == nil {
+		return
+	}
+	for _, w := range standIn.status().Warnings {
+		for _, h := range parseHints(standIn.name, w.Hints) {
+			if w.Code == "share.diverged" && h.appliance == standIn.name && h.is("task conflicts") {
+				d.copyHome(query[conflicts](standIn, h.args...).Item)
+			}
+		}
+	}
+}
+
+func (d *drill) copyHome(late conflicts) {
+	d.note("the owner copies %d files of %s from %s", len(late.Files), late.Share, d.target().name)
+	for _, file := range late.Files {
+		path := filepath.Join(late.Share, file.Path)
+		d.system("cp", "-a", d.target().path(path), d.source.path(path))
+	}
 }
 
 func (d *drill) unmountPromotedShares() {

@@ -60,6 +60,12 @@ type (
 	policy struct {
 		Name string `json:"policy"`
 	}
+	conflicts struct {
+		Share string `json:"share"`
+		Files []struct {
+			Path string `json:"path"`
+		} `json:"files"`
+	}
 	fileList struct {
 		Entries []struct {
 			Name string `json:"name"`
