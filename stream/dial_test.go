@@ -131,7 +131,9 @@ func TestDial_RetriesAfterSharedRefusal(t *testing.T) {
 			if err := query(t, a, b); err != nil {
 				t.Errorf("with a dial of %v ago: %v", age, err)
 			}
-			<-first
+			if err := <-first; err != nil && !errors.As(err, new(*RemovedError)) {
+				t.Errorf("the first query failed, and not by a refusal: %v", err)
+			}
 		})
 	}
 }
