@@ -44,7 +44,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	}
 	change, err := a.addTask(ctx, req, ends)
 	if err == nil && !req.DryRun && bringsParts(req, ends) {
-		change, err = a.withParts(ctx, change, ends)
+		change, err = a.withParts(ctx, change, ends.Share)
 	}
 	if err != nil {
 		return control.TaskChange{}, err
@@ -59,7 +59,7 @@ func bringsParts(req control.AddTask, ends tasks.Ends) bool {
 }
 
 // withParts adds the tasks for the nested subvolumes of a new task's share. Its warning then names only those that got none.
-func (a *API) withParts(ctx context.Context, change control.TaskChange, ends tasks.Ends) (control.TaskChange, error) {
+func (a *API) withParts(ctx context.Context, change control.TaskChange, share btrfs.Share) (control.TaskChange, error) {
 	if err := a.svc.Policies.Reconcile(ctx); err != nil {
 		return control.TaskChange{}, err
 	}
@@ -71,21 +71,31 @@ func (a *API) withParts(ctx context.Context, change control.TaskChange, ends tas
 	if i < 0 {
 		return change, nil
 	}
+	parts, err := a.partTasks(ctx, all, all[i], share)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
 	var covered []string
-	for _, part := range partTasks(ctx, all, all[i], ends) {
+	for _, part := range parts {
 		change.Nested = append(change.Nested, a.svc.View.Task(part))
 		covered = append(covered, part.Share)
 	}
-	change.Warnings = narrowNestedWarning(change.Warnings, ends.Share, covered)
+	change.Warnings = narrowNestedWarning(change.Warnings, share, covered)
 	return change, nil
 }
 
 // partTasks returns the enabled tasks that copy the nested subvolumes of a share to the place of outer. They have the present
 // names of those subvolumes, which are stored only with the next run.
-func partTasks(ctx context.Context, all []state.Task, outer state.Task, ends tasks.Ends) (parts []state.Task) {
-	for _, rel := range ends.Share.Nested {
-		part, err := ends.Pool.Share(ctx, ends.Share.Name+"/"+rel)
-		if err != nil { // the warning then names it
+func (a *API) partTasks(ctx context.Context, all []state.Task, outer state.Task, share btrfs.Share) (parts []state.Task, _ error) {
+	pool, leave, err := a.Engine.Pools.Look(ctx, a.Engine.Pools.Of(outer.Pool, outer.PoolName))
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	for _, rel := range share.Nested {
+		part, err := pool.Share(ctx, share.Name+"/"+rel)
+		if err != nil { // the warning then names it as uncopied
+			a.Log.Warn("nested subvolume not read", "share", share.Name, "err", err)
 			continue
 		}
 		isOfPart := func(t state.Task) bool { return t.Enabled && t.ShareUUID == part.UUID && t.Place() == outer.Place() }
@@ -95,7 +105,7 @@ func partTasks(ctx context.Context, all []state.Task, outer state.Task, ends tas
 			parts = append(parts, found)
 		}
 	}
-	return parts
+	return parts, nil
 }
 
 // narrowNestedWarning removes subvolumes from the warning about those nested in share. covered has their names as shares.
@@ -195,8 +205,12 @@ func (a *API) previewWithParts(
 		return control.TaskChange{}, err
 	}
 	parts := byTask[added.Task.Name]
+	existing, err := a.partTasks(ctx, all, added.Task, ends.Share)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
 	var names, paths, covered []string
-	for _, part := range partTasks(ctx, all, added.Task, ends) {
+	for _, part := range existing {
 		covered = append(covered, part.Share)
 	}
 	for _, part := range parts {
