@@ -28,22 +28,28 @@ func (l *Location) mayHideSnapshots() bool {
 func (l *library) need(at Location) {
 	l.needsLate = l.needsLate || at.isLate()
 	if at.Excuse != NoExcuse {
-		l.excused[at.String()] = at.Excuse
+		l.excused[at.String()] = at
 	} else {
 		l.hiding[at.String()] = true
 	}
 }
 
-// dependsOnAway reports whether a location that is away on purpose may change the answer.
-func (l *library) dependsOnAway() bool {
-	return slices.Contains(slices.Collect(maps.Values(l.excused)), Away)
+// awayLocations returns the locations that are away on purpose, and may change the answer.
+func (l *library) awayLocations() []Location {
+	return slices.DeleteFunc(slices.Collect(maps.Values(l.excused)), func(at Location) bool { return at.Excuse != Away })
 }
 
-// awaitsPlace is like dependsOnAway, but false while another location that may be away has its turn. Disks that take turns
-// are never all there, so no repetition of a command could search them all.
+// awaitsPlace reports whether one of the awayLocations can be searched by repeating the command when it is back.
 func (h *history) awaitsPlace() bool {
-	hasItsTurn := func(at *holder) bool { return at.Excuse == Away && (at.Err == nil || errors.Is(at.Err, ErrNoReplica)) }
-	return h.library.dependsOnAway() && !slices.ContainsFunc(h.holders, hasItsTurn)
+	return slices.ContainsFunc(h.library.awayLocations(), func(absent Location) bool { return !h.takesTurns(absent) })
+}
+
+// takesTurns reports whether another disk of the same appliance is there instead of an absent one. Such disks are never all there.
+func (h *history) takesTurns(absent Location) bool {
+	return slices.ContainsFunc(h.holders, func(at *holder) bool {
+		isPresent := at.Err == nil || errors.Is(at.Err, ErrNoReplica)
+		return isPresent && at.Excuse == Away && at.Appliance == absent.Appliance
+	})
 }
 
 // excusedWarnings names the excused locations that may change the answer.
@@ -215,7 +221,7 @@ func (h *history) silences() []problem.Silence {
 	var list []problem.Silence
 	for _, at := range holders {
 		one := problem.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap(), Incomplete: h.library.hiding[at.String()]}
-		one.Away = h.library.excused[at.String()] == Away
+		one.Away = h.library.excused[at.String()].Excuse == Away
 		if one.Reason != "" && !slices.ContainsFunc(list, one.Equal) {
 			list = append(list, one)
 		}

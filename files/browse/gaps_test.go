@@ -127,3 +127,18 @@ func TestRestore_OnlyNamesTheAbsentDiskOfARotation(t *testing.T) {
 		})
 	}
 }
+
+func TestRestore_AwaitsASleepingApplianceBesideADisk(t *testing.T) {
+	f := newFixture(t, "mkdir gone; echo 1 >gone/file", "")
+	online := f.Shares[0].Locations
+	f.Shares[0].Locations = func(ctx context.Context) []Location {
+		return append(online(ctx),
+			Location{Appliance: "nas-a", Pool: "vault/blue", Err: ErrNoReplica, Excuse: Away},
+			Location{Appliance: "nas-c", Pool: "tank", Err: errors.New("away"), Excuse: Away})
+	}
+	err := f.restore(t.Context(), fileapi.RestoreFile{Path: "photos/gone"})
+	if err == nil || problem.AsError(err).Code != problem.CodeRestoreIncomplete {
+		t.Errorf("error: %v", err)
+	}
+	f.shell(f.share, "cat gone/file")
+}

@@ -18,7 +18,7 @@ type library struct {
 	shelves map[string]*shelf     // by the first address of the share
 	owners  map[btrfs.UUID]*shelf // by origin
 	hiding  map[string]bool       // the locations that were not searched and may change the answer
-	excused map[string]Excuse     // like hiding, for those that stop no command
+	excused map[string]Location   // like hiding, for those that stop no command
 
 	late      map[*holder]bool // of all histories of the request
 	needsLate bool             // a location that was not waited for may change the answer
@@ -53,8 +53,8 @@ type listing struct {
 
 func newLibrary(ctx context.Context, b *Browser) *library {
 	return &library{
-		browser: b, shelves: map[string]*shelf{}, owners: map[btrfs.UUID]*shelf{}, hiding: map[string]bool{}, excused: map[string]Excuse{},
-		late: map[*holder]bool{},
+		browser: b, shelves: map[string]*shelf{}, owners: map[btrfs.UUID]*shelf{}, hiding: map[string]bool{},
+		excused: map[string]Location{}, late: map[*holder]bool{},
 		list: func(s Share) []listing { return listAll(ctx, s.Locations(ctx)) },
 	}
 }

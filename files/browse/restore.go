@@ -140,7 +140,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req fileapi.RestoreFi
 	r.reportReceipt()
 	r.reportLeft()
 	r.warn(phrase.Of(describeLosses(r.lost)))
-	r.status.MayLackFiles = h.library.dependsOnAway()
+	r.status.MayLackFiles = len(h.library.awayLocations()) > 0
 	h.noteGaps(ctx)
 	if err != nil {
 		return r.withUndo(dest.explain(err))
