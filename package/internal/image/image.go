@@ -3,7 +3,6 @@ package main
 import (
 	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/json"
 	"encoding/pem"
@@ -12,6 +11,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 
 	"btrmesh/internal/machine/container"
@@ -60,7 +60,8 @@ type manifest struct {
 
 func (img image) write(w io.Writer, binary []byte) error {
 	var layer bytes.Buffer
-	compressor, err := gzip.NewWriterLevel(&layer, gzip.BestCompression) // podman 4.3 fails to load an archive that is compressed as a whole
+	// podman 4.3 fails to load an archive that is compressed as a whole.
+	compressor, err := zstd.NewWriter(&layer, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
 	if err != nil {
 		return err
 	}
@@ -82,7 +83,7 @@ func (img image) write(w io.Writer, binary []byte) error {
 		return err
 	}
 	configFile := file{fmt.Sprintf("%x.json", sha256.Sum256(settings)), 0o644, settings}
-	layerFile := file{"layer.tar.gz", 0o644, layer.Bytes()}
+	layerFile := file{"layer.tar.zst", 0o644, layer.Bytes()}
 	index, err := json.Marshal([]manifest{{
 		Config: configFile.name, Layers: []string{layerFile.name},
 		RepoTags: []string{repository + ":latest", repository + ":" + notInTag.ReplaceAllString(img.version, "-")},
