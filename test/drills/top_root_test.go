@@ -11,7 +11,7 @@ import (
 // loseFilesAtTop saves a plain folder and a file at the top of the tank. The owner rolls back their deletion, and then
 // loses the disk.
 func (d *drill) loseFilesAtTop() {
-	files := []string{"notes", "music/live/song"}
+	files := []string{"notes", "recordings/live/song"}
 	wantFiles := func(after string) {
 		for _, name := range files {
 			if have, err := os.ReadFile(d.source.path(name)); err != nil || string(have) != contentOf(name) {
@@ -19,13 +19,13 @@ func (d *drill) loseFilesAtTop() {
 			}
 		}
 	}
-	d.must(os.MkdirAll(d.source.path("music/live"), 0o755))
+	d.must(os.MkdirAll(d.source.path("recordings/live"), 0o755))
 	for _, name := range files {
 		d.must(os.WriteFile(d.source.path(name), []byte(contentOf(name)), 0o644))
 	}
 	d.syncEverywhere()
 
-	d.must(os.RemoveAll(d.source.path("music")))
+	d.must(os.RemoveAll(d.source.path("recordings")))
 	d.do(d.source, "rollback", "tank:_top", "--to", "latest")
 	wantFiles("rollback")
 
