@@ -29,15 +29,18 @@ func runApplianceDrain(s *session) error {
 	return ask(s, control.RouteDrain, req, func(d control.Drain) []string {
 		first := "✓ The drain of " + d.Appliance + " is finished. Its copies and their history are in other places, and nothing was deleted."
 		isUnmoved := func(share control.DrainedShare) bool { return share.State != control.DrainMoved }
+		isMoving := func(share control.DrainedShare) bool { return share.State == control.DrainCopyingHistory }
 		switch {
 		case req.Undo:
 			return []string{"✓ Policies may place copies on " + d.Appliance + " again."}
 		case len(d.Remaining) > 0:
 			first = "Draining " + d.Appliance + ". Each task stops once its replacement has a copy. " +
 				"Repeat this command to see the progress."
-		case slices.ContainsFunc(d.Shares, isUnmoved):
+		case slices.ContainsFunc(d.Shares, isMoving):
 			first = "Draining " + d.Appliance + ". No task sends to it, but its history has not moved yet. " +
 				"Repeat this command to see the progress."
+		case slices.ContainsFunc(d.Shares, isUnmoved):
+			first = "The drain of " + d.Appliance + " has stopped, because some copies or their history cannot move."
 		case !d.Complete:
 			first = "✓ This appliance no longer needs " + d.Appliance + ". Its copies and their history are in other places."
 		}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -105,8 +106,8 @@ func (l locale) drainRowOf(share control.DrainedShare, drain control.Drain, task
 	case control.DrainHistoryBlocked:
 		return drainRow{DrainedShare: share, Tone: warn, Word: "History not moved", Note: sentence(l.plain(share.Reason)) + "."}
 	case control.DrainOnlyCopy:
-		return drainRow{DrainedShare: share, Tone: warn, Word: "Not moved", Note: fmt.Sprintf(
-			"No other place that is online has confirmed a copy as new as the one on %s.", drain.Appliance)}
+		unconfirmed := phrase.Sprintf("no other place that is online has confirmed a copy as new as the one on %s", drain.Appliance)
+		return drainRow{DrainedShare: share, Tone: warn, Word: "Not moved", Note: sentence(l.plain(cmp.Or(share.Reason, unconfirmed))) + "."}
 	case control.DrainBlocked:
 		return drainRow{DrainedShare: share, Tone: warn, Word: "Cannot move", Note: l.whyUnmoved(share, drain)}
 	case control.DrainCopying:

@@ -28,7 +28,7 @@ func (d *drill) retireTarget() {
 	var progress result
 	isFinished := eventually(*patience, func() bool {
 		progress = d.live.run(drain...)
-		return strings.Contains(progress.stdout, "is finished")
+		return d.hasDrainEnded(progress.stdout)
 	})
 	if !isFinished {
 		d.fail(hintsLeadHome, "the drain does not finish: %s", progress)
@@ -38,4 +38,22 @@ func (d *drill) retireTarget() {
 	d.places = slices.DeleteFunc(d.places, func(p *place) bool { return p == old })
 	d.wantRestored(successor.host, share+"/draft", contentOf("draft"))
 	d.sync()
+}
+
+// hasDrainEnded reports whether a drain has moved all shares, apart from the excluded ones, which it must name.
+func (d *drill) hasDrainEnded(output string) bool {
+	var excluded int
+	for _, s := range d.subvolumes {
+		if !s.excluded {
+			continue
+		}
+		excluded++
+		if !strings.Contains(output, "the copy of "+s.name()+" cannot move: no task copies it") {
+			return false
+		}
+	}
+	if excluded == 0 {
+		return strings.Contains(output, "is finished")
+	}
+	return strings.Contains(output, "has stopped") && strings.Count(output, "warning") == excluded
 }

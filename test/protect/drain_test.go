@@ -207,3 +207,21 @@ func TestTotals_SurviveRestart(t *testing.T) {
 		}
 	})
 }
+
+func TestDrain_ExplainsACopyThatNoTaskCarries(t *testing.T) {
+	meshtest.WithNamedTarget(t, func(_ *meshtest.Cluster, a *meshtest.Member) {
+		wantReason := func(want string) {
+			a.T.Helper()
+			drain, err := a.Drain(a.Ctx(), control.DrainAppliance{Appliance: "nas-b", DryRun: true})
+			a.Check(err)
+			if got := drain.Shares[0]; got.Reason.String() != want || got.Hint.IsZero() != (want == "") {
+				a.T.Errorf("the share is %+v, want the reason %q", got, want)
+			}
+		}
+		wantReason("")
+		a.MustEditPolicy(control.SetPolicy{Name: "everything", Exclude: []string{"photos"}})
+		time.Sleep(time.Minute)
+		wantDrain(a, control.DrainAppliance{DryRun: true}, control.DrainOnlyCopy, "")
+		wantReason("no task copies it any more; protect it again, or give it up by removing nas-b")
+	})
+}

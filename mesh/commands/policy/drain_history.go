@@ -20,7 +20,7 @@ import (
 
 // Once no task updates a copy on a drained appliance, its history stands still, and a backfill gives it to the replacement.
 
-// Obstacle says why a history cannot move.
+// Obstacle says why a copy or its history cannot move.
 type Obstacle uint8
 
 // The obstacles.
@@ -29,6 +29,7 @@ const (
 	HolderAway             // the drained appliance or its pool is unavailable
 	NoPool                 // no task of this appliance sends the share to a pool, and a vault takes no earlier snapshots
 	BackfillEnded          // see Move.History
+	NoTask                 // no task copies the share any more
 )
 
 // withHistory completes the move of a copy that has replacements.

@@ -37,10 +37,11 @@ type Move struct {
 	To          certs.ID // the place of the new copy, except for Stuck and OnlyCopy
 	Task        string   // that makes the new copy; empty in a dry run that would add it
 
+	Obstacle Obstacle // always set for HistoryStuck, and sometimes for OnlyCopy
+
 	// These are set for CopyingHistory and HistoryStuck.
-	History  backfill.Progress
-	Obstacle Obstacle
-	OldKeep  string // the retention of the copy on the drained appliance
+	History backfill.Progress
+	OldKeep string // the retention of the copy on the drained appliance
 
 	job backfill.Job // zero unless the history can move now
 }
@@ -87,8 +88,9 @@ func (svc *Service) moves(r records, inv *inventory.Inventory, holder certs.ID, 
 func (svc *Service) leftBehind(r records, inv *inventory.Inventory, left inventory.Copy) Move {
 	writer, _ := inv.Writer(left.Route())
 	move := Move{Share: cmp.Or(writer.ShareName, string(left.ID.Key)), Pool: writer.PoolName, State: OnlyCopy}
+	share := cmp.Or(writer.Share.Subvolume, left.Share)
 	var replacements []inventory.Copy
-	for _, c := range inv.CopiesOf(cmp.Or(writer.Share.Subvolume, left.Share)) {
+	for _, c := range inv.CopiesOf(share) {
 		isElsewhere := c.ID.Holder != left.ID.Holder && isReadable(inv, c)
 		stays := !r.peer(c.ID.Holder).Draining
 		counts := c.State == inventory.Intact && !inv.IsOnDiskOf(c, writer)
@@ -96,10 +98,16 @@ func (svc *Service) leftBehind(r records, inv *inventory.Inventory, left invento
 			replacements = append(replacements, c)
 		}
 	}
-	if len(replacements) == 0 {
-		return move
+	if len(replacements) > 0 {
+		return svc.withHistory(move, r, inv, left, replacements)
 	}
-	return svc.withHistory(move, r, inv, left, replacements)
+	copiesIt := func(t state.Task) bool {
+		return t.Enabled && (t.ShareUUID == share || t.Replica() == string(left.ID.Key))
+	}
+	if !slices.ContainsFunc(r.tasks, copiesIt) {
+		move.Obstacle = NoTask
+	}
+	return move
 }
 
 func isReadable(inv *inventory.Inventory, c inventory.Copy) bool {

@@ -190,7 +190,7 @@ type DrainedShare struct {
 	To    string     `json:"to,omitempty"`   // the appliance with the new copy
 	Task  string     `json:"task,omitempty"` // that makes the new copy
 
-	// These describe DrainCopyingHistory and DrainHistoryBlocked.
+	// These describe DrainCopyingHistory, DrainHistoryBlocked, and a DrainOnlyCopy whose share has no task.
 	SnapshotsLeft int         `json:"snapshots_left,omitempty"` // 0 until they are counted
 	Reason        phrase.Text `json:"reason,omitempty"`         // what is left, or why it cannot move
 	Hint          hint.Hint   `json:"hint,omitzero"`

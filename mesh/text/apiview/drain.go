@@ -19,6 +19,9 @@ func (svc *Service) HistoryMove(m policy.Move, from, to string) (phrase.Text, hi
 		return phrase.Sprintf("%s or its pool is offline; the move continues when it is back", from), hint.Hint{}
 	case policy.NoPool:
 		return "no task sends the share to another appliance or disk, and a vault takes no earlier snapshots", hint.Hint{}
+	case policy.NoTask:
+		return phrase.Sprintf("no task copies it any more; protect it again, or give it up by removing %s", from),
+			hint.ApplianceRemove.For(from).Switch("--dry-run").Remark("shows what is lost")
 	case policy.BackfillEnded:
 		return backfillObstacle(m, from, to)
 	case policy.NoObstacle:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/hint"
 	"btrmesh/internal/phrase"
 	"btrmesh/internal/quantity"
 	"btrmesh/mesh/core/control"
@@ -103,12 +104,6 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 	} else {
 		facts = append(facts, control.Fact{Name: "to replace", Text: phrase.Sprintf("nothing; no task of this appliance sends to %s", d.Appliance)})
 	}
-	for _, share := range d.Shares {
-		if share.State == control.DrainOnlyCopy {
-			facts = append(facts,
-				control.Fact{Name: "warning", Text: phrase.Sprintf("no place that stays has confirmed a copy of %s that is as new", share.Share)})
-		}
-	}
 	facts = append(facts, s.DrainedHistory(d)...)
 	others := "no other source depends on " + d.Appliance
 	if len(d.Dependants) > 0 {
@@ -117,25 +112,42 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 	return append(facts, control.Fact{Name: "others", Text: phrase.Of(others)})
 }
 
-// DrainedHistory says which history a drain has yet to move, and names the periods that it cannot move.
+// DrainedHistory says which copies and history a drain has yet to move, and names the periods that it cannot move.
 func (s Style) DrainedHistory(d control.Drain) (facts []control.Fact) {
 	if len(d.Remaining) > 0 {
 		facts = append(facts, control.Fact{Name: "history", Text: "the earlier snapshots, pins and deleted files follow each new copy"})
 	}
+	var hints []control.Fact
 	for _, share := range d.Shares {
-		if share.Reason == "" {
-			continue
+		if fact, isLeft := leftToDrain(share); isLeft {
+			facts = append(facts, fact)
 		}
-		fact := control.Fact{Name: "history", Text: phrase.Sprintf("%s: %s", share.Share, share.Reason)}
-		if share.State == control.DrainHistoryBlocked {
-			fact = control.Fact{Name: "warning", Text: phrase.Sprintf("the history of %s cannot move: %s", share.Share, share.Reason)}
-		}
-		facts = append(facts, fact)
-		if !share.Hint.IsZero() {
-			facts = append(facts, control.HintFact("hint", share.Hint))
-		}
+		hints = withHint(hints, share.Hint)
 	}
-	return append(facts, s.historyOnlyIn(d.History, d.Appliance)...)
+	return slices.Concat(facts, hints, s.historyOnlyIn(d.History, d.Appliance))
+}
+
+// leftToDrain describes a share that no task sends to the drained appliance, unless it has moved.
+func leftToDrain(share control.DrainedShare) (_ control.Fact, isLeft bool) {
+	warning := func(text phrase.Text) control.Fact { return control.Fact{Name: "warning", Text: text} }
+	switch {
+	case share.State == control.DrainOnlyCopy && share.Reason == "":
+		return warning(phrase.Sprintf("no place that stays has confirmed a copy of %s that is as new", share.Share)), true
+	case share.State == control.DrainOnlyCopy:
+		return warning(phrase.Sprintf("the copy of %s cannot move: %s", share.Share, share.Reason)), true
+	case share.State == control.DrainHistoryBlocked:
+		return warning(phrase.Sprintf("the history of %s cannot move: %s", share.Share, share.Reason)), true
+	}
+	return control.Fact{Name: "history", Text: phrase.Sprintf("%s: %s", share.Share, share.Reason)}, share.Reason != ""
+}
+
+// withHint adds a hint to some facts, unless it is zero or among them.
+func withHint(facts []control.Fact, h hint.Hint) []control.Fact {
+	fix := control.HintFact("hint", h)
+	if h.IsZero() || slices.ContainsFunc(facts, func(f control.Fact) bool { return f.Text == fix.Text }) {
+		return facts
+	}
+	return append(facts, fix)
 }
 
 // SuccessorEffects lists what the choice of a successor changes besides adding tasks.
@@ -162,10 +174,7 @@ func Shortages(shares []control.PolicyShare) (facts []control.Fact) {
 		if share.Shortage != "" {
 			facts = append(facts, control.Fact{Name: "warning", Text: phrase.Sprintf("%s lacks a copy: %s", share.Share, share.Shortage)})
 		}
-		fix := control.HintFact("hint", share.Hint)
-		if !share.Hint.IsZero() && !slices.ContainsFunc(hints, func(f control.Fact) bool { return f.Text == fix.Text }) {
-			hints = append(hints, fix)
-		}
+		hints = withHint(hints, share.Hint)
 	}
 	return append(facts, hints...)
 }
