@@ -376,3 +376,29 @@ func TestRollback_LeavesTheTaskWithAPartThatWasMovedOut(t *testing.T) {
 		})
 	}
 }
+
+func TestRollback_RepeatedAfterAFailureChoosesTheSameLatest(t *testing.T) {
+	for name, fault := range map[string]btrfstest.Fault{
+		"snapshot of the part": {Op: btrfstest.OpSnapshot, Nth: 2, Late: true, Err: syscall.ENOSPC},
+		"pin of the part":      {Op: btrfstest.OpWriteMeta, Nth: 2, Every: true, Err: syscall.ENOSPC},
+		"record":               {Op: btrfstest.OpWriteMeta, Nth: 5, Every: true, Err: syscall.ENOSPC},
+		"files":                {Op: btrfstest.OpRevert, Err: syscall.ENOSPC},
+	} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
+				a.Write("photos", map[string]string{"one": "bad"})
+				a.Write("photos/raw", map[string]string{"two": "bad"})
+
+				a.Fake.Inject(fault)
+				if first := a.TryRollback(control.Rollback{Shares: []string{"photos"}, To: "latest"}); first.Error == nil {
+					a.T.Fatal("the first rollback did not fail")
+				}
+				a.Fake.Heal()
+				a.RollBack("photos", "latest")
+				wantGoodTree(a)
+				undoRollback(a, "photos")
+				a.WantExactly("photos/raw", map[string]string{"two": "bad"})
+			})
+		})
+	}
+}

@@ -141,11 +141,11 @@ func (svc *Service) pinUnsentWork(ctx context.Context, pool *pools.Pool, members
 		return nil
 	}
 	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + "end of the failover", CreatedAt: svc.Now()}
-	err := svc.Source.Save(ctx, pool, members, func(taken []btrfs.Snapshot) error {
+	err := svc.Source.Save(ctx, pool, members, pin, func(taken []btrfs.Snapshot) error {
 		for i, snap := range taken {
 			members[i].Task.Base = snap.Origin
 		}
-		return svc.Reverts.PinAll(pool, taken, pin)
+		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("pin the unsent changes: %w", err)

@@ -38,6 +38,7 @@ type Finder struct {
 	hasAskedRelays bool
 	// unreadable holds the source snapshots in which this command found damage, by local UUID.
 	unreadable map[btrfs.UUID]bool
+	saved      map[btrfs.UUID]bool // see SkipSavedStates; by local UUID
 
 	sizes     map[btrfs.UUID]int64 // by origin
 	measuring time.Duration        // spent on the sizes of snapshots that need no transfer
@@ -67,6 +68,9 @@ func (f *Finder) ownSnapshots(share btrfs.UUID, tasks []state.Task) []model.Snap
 	var own []model.Snapshot
 	for _, e := range f.Own {
 		if e.Share != share && !slices.ContainsFunc(tasks, func(t state.Task) bool { return holds(t, e) }) {
+			continue
+		}
+		if f.saved[e.Local] {
 			continue
 		}
 		if f.unreadable[e.Local] && e.IsUnmodified() {

@@ -61,10 +61,7 @@ func (svc *Service) Begin(ctx context.Context, p *Plan) (Attempt, error) {
 		pin.Note = interruptedNote(*p.replaces)
 	}
 	var pinned []btrfs.Snapshot
-	err := svc.Source.Save(ctx, p.Pool, tree, func(saved []btrfs.Snapshot) error {
-		if err := svc.PinAll(p.Pool, saved, pin); err != nil {
-			return err
-		}
+	err := svc.Source.Save(ctx, p.Pool, tree, pin, func(saved []btrfs.Snapshot) error {
 		pinned = saved
 		r.Saved = saved[0].Name
 		for i, step := range p.Steps {
@@ -107,17 +104,6 @@ func (svc *Service) Begin(ctx context.Context, p *Plan) (Attempt, error) {
 
 func interruptedNote(r model.Reversion) string {
 	return model.NoteInterruptedState + describeKind(r.Kind)
-}
-
-// PinAll pins the snapshots of a share and its parts, which follow it.
-func (svc *Service) PinAll(pool *pools.Pool, snapshots []btrfs.Snapshot, pin model.Pin) error {
-	for _, snap := range snapshots {
-		if err := svc.Catalog.In(pool).AddPin(snap.UUID, pin); err != nil {
-			return err
-		}
-		pin.UniqueWork = false // the share stands for its parts
-	}
-	return nil
 }
 
 // positionAfter returns what the later snapshots of a subvolume say about its history. left is the provenance of
@@ -305,13 +291,12 @@ func (svc *Service) sendResult(ctx context.Context, pool *pools.Pool, root strin
 	if len(tree) == 0 {
 		return nil
 	}
-	return svc.Source.Save(ctx, pool, tree, func(taken []btrfs.Snapshot) error {
-		hasAlarm := func(s source.Subvolume) bool { return svc.hasMassChange(s.Task.Name) }
-		if r.Kind == model.RolledBack && slices.ContainsFunc(tree, hasAlarm) {
-			if err := svc.PinAll(pool, taken, baselinePin(svc.Now())); err != nil {
-				return err
-			}
-		}
+	var pin model.Pin
+	hasAlarm := func(s source.Subvolume) bool { return svc.hasMassChange(s.Task.Name) }
+	if r.Kind == model.RolledBack && slices.ContainsFunc(tree, hasAlarm) {
+		pin = baselinePin(svc.Now())
+	}
+	return svc.Source.Save(ctx, pool, tree, pin, func(taken []btrfs.Snapshot) error {
 		for i, snap := range slices.Backward(taken) { // parts first, so that they are sent first
 			if err := svc.Source.Send(ctx, pool, snap, senders[i]); err != nil {
 				return err

@@ -33,9 +33,9 @@ type Attempt struct {
 
 // pinTree pins the present state of the subvolumes of an attempt.
 func (svc *Service) pinTree(ctx context.Context, a *Attempt) (pinned []btrfs.Snapshot, err error) {
-	err = svc.Source.Save(ctx, a.pool, a.tree, func(saved []btrfs.Snapshot) error {
+	err = svc.Source.Save(ctx, a.pool, a.tree, a.pin, func(saved []btrfs.Snapshot) error {
 		pinned = saved
-		return svc.PinAll(a.pool, saved, a.pin)
+		return nil
 	})
 	return pinned, err
 }

@@ -199,6 +199,8 @@ func (r *rollingBack) findSnapshots(ctx context.Context, pool *pools.Pool, tasks
 	}
 	if r.req.BeforeAlarm { // any place may have the deciding pin
 		f.AwaitLate()
+	} else if r.req.To.IsNewest() {
+		f.SkipSavedStates()
 	}
 	return f, nil
 }

@@ -25,6 +25,7 @@ import (
 // record stores the provenance of the new snapshots of a tree. A failure is only logged, because the data is worth more
 // than its record: the snapshot is then sent without provenance, and the next run replaces it.
 func (svc *Service) record(ctx context.Context, pool *pools.Pool, tr tree, jobs []*btrfs.SnapshotJob) {
+	ctx = context.WithoutCancel(ctx)
 	tasks, err := svc.tasksIn(pool)
 	if err != nil {
 		svc.Log.Warn("snapshots not recorded", "share", tr[0].share.Name, "err", err)

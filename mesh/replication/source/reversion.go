@@ -7,8 +7,10 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/snapshot/model"
 	"btrmesh/internal/problem"
 	"btrmesh/mesh/core/pools"
+	"btrmesh/mesh/facts/catalog"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -39,10 +41,13 @@ type Subvolume struct {
 	Task  state.Task
 }
 
-// Save takes one snapshot of each subvolume, even during a reversion, and adds them to no backlog. It calls
-// keep with the snapshots before any other can be taken in the pool. Retention deletes them unless keep pins
-// or sends them.
-func (svc *Service) Save(ctx context.Context, pool *pools.Pool, subvolumes []Subvolume, keep func([]btrfs.Snapshot) error) error {
+// Save takes one snapshot of each subvolume, even during a reversion, and adds them to no backlog. The first subvolume encloses
+// the others. Save pins the snapshots unless pin is zero, and calls then before any other snapshot can be taken in the pool.
+//
+// It records them only once they are pinned, so an interruption leaves none that looks like the snapshot of a run.
+func (svc *Service) Save(
+	ctx context.Context, pool *pools.Pool, subvolumes []Subvolume, pin model.Pin, then func([]btrfs.Snapshot) error,
+) error {
 	tr := make(tree, len(subvolumes))
 	for i, s := range subvolumes {
 		done, err := svc.holdTurn(ctx, s.Task.Name)
@@ -77,8 +82,26 @@ func (svc *Service) Save(ctx context.Context, pool *pools.Pool, subvolumes []Sub
 		if err := errors.Join(failures...); err != nil {
 			return err
 		}
-		return keep(snapshots)
+		if err := pinAll(svc.Catalog.In(pool), snapshots, pin); err != nil {
+			return err
+		}
+		svc.record(ctx, pool, tr, jobs)
+		return then(snapshots)
 	})
+}
+
+// pinAll pins the snapshots of a share and its parts, which follow it. It ignores the zero pin.
+func pinAll(pool *catalog.Pool, snapshots []btrfs.Snapshot, pin model.Pin) error {
+	if pin.Kind == "" {
+		return nil
+	}
+	for _, snap := range snapshots {
+		if err := pool.AddPin(snap.UUID, pin); err != nil {
+			return err
+		}
+		pin.UniqueWork = false // the share stands for its parts
+	}
+	return nil
 }
 
 // precedesTakeover reports whether a snapshot is from before the last failback, or failover in place, of its share. Even

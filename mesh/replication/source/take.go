@@ -56,8 +56,11 @@ func (svc *Service) snapshotTree(
 		if err != nil {
 			return err
 		}
-		jobs, err = svc.take(ctx, pool, tr, tr.firstHolder, suspects)
-		return err
+		if jobs, err = svc.take(ctx, pool, tr, tr.firstHolder, suspects); err != nil {
+			return err
+		}
+		svc.record(ctx, pool, tr, jobs)
+		return nil
 	})
 	if err != nil {
 		return snap, asOf, err
@@ -66,7 +69,7 @@ func (svc *Service) snapshotTree(
 	return jobs[own].Snapshot, asOf, jobs[own].Err
 }
 
-// take takes and records a snapshot of each member. The caller must have the turn of the pool, because runs can
+// take takes a snapshot of each member. The caller must keep the turn of the pool until it has called record, because runs can
 // see a snapshot before it has its record.
 func (svc *Service) take(
 	ctx context.Context, pool *pools.Pool, tr tree, holder func(state.Task) string, suspects map[btrfs.UUID][]btrfs.Gap,
@@ -83,7 +86,6 @@ func (svc *Service) take(
 	} else if err := pool.SnapshotAll(ctx, jobs, svc.Now()); err != nil {
 		return nil, err
 	}
-	svc.record(context.WithoutCancel(ctx), pool, tr, jobs)
 	for _, job := range jobs {
 		if job.Err == nil {
 			svc.clearSuspects(job)
