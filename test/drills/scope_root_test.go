@@ -17,7 +17,7 @@ type touchedShare struct {
 
 // originalNames undoes the changes of names in a failover to Rockstor.
 var originalNames = strings.NewReplacer("@home", "@/home", "@root", "@", "Family-Photos", "Family Photos", "projects-2", "projects",
-	"top-of-nas-a", "_top")
+	"top-of-nas-a", "_top", "top-of-nas-new", "_top")
 
 // touchedBy returns every share in the JSON output of a dry run.
 func touchedBy(r result) ([]touchedShare, error) {
