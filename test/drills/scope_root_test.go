@@ -80,7 +80,8 @@ func onlyChangesSettings(value map[string]any) bool {
 func (d *drill) sharesNamedBy(r result) []string {
 	var named []string
 	isSelective := false
-	for _, s := range d.subvolumes {
+	top := &subvolume{names: []string{"_top"}}
+	for _, s := range slices.Concat(d.subvolumes, []*subvolume{top}) {
 		for _, name := range s.names {
 			if strings.Contains(r.String(), name) {
 				named = append(named, name)
