@@ -40,7 +40,7 @@ func runApplianceDrain(s *session) error {
 			first = "Draining " + d.Appliance + ". No task sends to it, but its history has not moved yet. " +
 				"Repeat this command to see the progress."
 		case slices.ContainsFunc(d.Shares, isUnmoved):
-			first = "The drain of " + d.Appliance + " has stopped, because some copies or their history cannot move."
+			first = "The drain of " + d.Appliance + " is waiting, because some copies or their history cannot move at present."
 		case !d.Complete:
 			first = "✓ This appliance no longer needs " + d.Appliance + ". Its copies and their history are in other places."
 		}

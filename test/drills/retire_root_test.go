@@ -55,5 +55,5 @@ func (d *drill) hasDrainEnded(output string) bool {
 	if excluded == 0 {
 		return strings.Contains(output, "is finished")
 	}
-	return strings.Contains(output, "has stopped") && strings.Count(output, "warning") == excluded
+	return strings.Contains(output, "is waiting") && strings.Count(output, "warning") == excluded
 }

@@ -222,6 +222,11 @@ func TestDrain_ExplainsACopyThatNoTaskCarries(t *testing.T) {
 		a.MustEditPolicy(control.SetPolicy{Name: "everything", Exclude: []string{"photos"}})
 		time.Sleep(time.Minute)
 		wantDrain(a, control.DrainAppliance{DryRun: true}, control.DrainOnlyCopy, "")
-		wantReason("no task copies it any more; protect it again, or give it up by removing nas-b")
+		wantReason("no task copies it any more; restore it if it is deleted and protect it again, or give it up by removing nas-b")
+
+		wantDrain(a, control.DrainAppliance{}, control.DrainOnlyCopy, "")
+		a.MustEditPolicy(control.SetPolicy{Name: "everything", Exclude: []string{}, Copies: 1}) // it named only nas-b
+		time.Sleep(time.Minute)
+		wantDrain(a, control.DrainAppliance{DryRun: true}, control.DrainMoved, "nas-c")
 	})
 }

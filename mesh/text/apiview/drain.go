@@ -20,7 +20,7 @@ func (svc *Service) HistoryMove(m policy.Move, from, to string) (phrase.Text, hi
 	case policy.NoPool:
 		return "no task sends the share to another appliance or disk, and a vault takes no earlier snapshots", hint.Hint{}
 	case policy.NoTask:
-		return phrase.Sprintf("no task copies it any more; protect it again, or give it up by removing %s", from),
+		return phrase.Sprintf("no task copies it any more; restore it if it is deleted and protect it again, or give it up by removing %s", from),
 			hint.ApplianceRemove.For(from).Switch("--dry-run").Remark("shows what is lost")
 	case policy.BackfillEnded:
 		return backfillObstacle(m, from, to)
