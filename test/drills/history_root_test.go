@@ -76,7 +76,9 @@ func (d *drill) reuseName() {
 
 // wantRestored restores one file outside the shares, and compares its content.
 func (d *drill) wantRestored(a *appliance, path, want string, flags ...string) {
-	to := filepath.Join(d.newDir("restored."), "file")
+	dir, err := os.MkdirTemp(a.config.Dir, "restored.") // Rockstor sees no other part of the lab
+	d.must(err)
+	to := filepath.Join(dir, "file")
 	r := a.run(append([]string{"restore", path, "--to", to}, flags...)...)
 	if got, err := os.ReadFile(to); err != nil || string(got) != want {
 		d.fail(nothingVanishes, "%s does not return the content of %s: %s", a.name, path, r.output())

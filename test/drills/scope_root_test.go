@@ -16,8 +16,7 @@ type touchedShare struct {
 }
 
 // originalNames undoes the changes of names in a failover to Rockstor.
-var originalNames = strings.NewReplacer("@home", "@/home", "@root", "@", "Family-Photos", "Family Photos", "projects-2", "projects",
-	"top-of-nas-a", "_top", "top-of-nas-new", "_top")
+var originalNames = strings.NewReplacer("@home", "@/home", "@root", "@", "Family-Photos", "Family Photos", "projects-2", "projects")
 
 // touchedBy returns every share in the JSON output of a dry run.
 func touchedBy(r result) ([]touchedShare, error) {
@@ -122,6 +121,9 @@ func (d *drill) shareOf(name string) string {
 	name = originalNames.Replace(name[strings.Index(name, ":")+1:])
 	name, _, _ = strings.Cut(name, "@nas-")
 	name, _, _ = strings.Cut(name, "/")
+	if strings.HasPrefix(name, "top-of-") { // as a failover names it
+		return "_top"
+	}
 	for _, s := range d.subvolumes {
 		if slices.Contains(s.names, name) {
 			return s.name()
