@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // The scripts in this file follow docs/recovery.md and docs/reference/recovery.md.
@@ -25,6 +26,9 @@ func (d *drill) tidyUp() {
 	d.need(d.target())
 	d.do(d.source, "tidy")
 	d.do(d.target(), "tidy")
+	if d.onRockstor {
+		d.tidyWritableShares()
+	}
 	if slices.ContainsFunc(d.subvolumes, func(s *subvolume) bool { return s.excluded }) {
 		return
 	}
@@ -32,6 +36,17 @@ func (d *drill) tidyUp() {
 		if _, err := os.Stat(d.target().path(share)); err == nil {
 			d.fail(hintsLeadHome, "tidy has left %s on %s: %s", share, d.target().name, d.outputs[len(d.outputs)-1].output())
 		}
+	}
+}
+
+// tidyWritableShares names the shares that a handover on Rockstor has left writable. The last tidy must have kept them.
+func (d *drill) tidyWritableShares() {
+	output := d.outputs[len(d.outputs)-1].output()
+	for _, share := range d.shares() {
+		if !strings.Contains(output, "the former share "+share+" in pool tank: it is writable") {
+			d.fail(nothingVanishes, "tidy does not keep the writable share %s: %s", share, output)
+		}
+		d.do(d.target(), "tidy", share)
 	}
 }
 

@@ -183,9 +183,12 @@ func (j failoverJob) objection(
 		return problem.Errorf(problem.CodePeerUnreachable, "%s, where it is live, does not answer.", home), nil
 	}
 	if isLastCopy && len(j.names) == 0 {
+		anyway := hint.Tidy.For(whole.Operand()).Intro("to delete it anyway")
+		if len(subvolumes) > 0 && !subvolumes[0].ReadOnly { // no sync can prove that clients have stayed away
+			return problem.Errorf(problem.CodeSnapshotProtected, "it is writable, so it may have files that exist nowhere else.").Hint(anyway), nil
+		}
 		return problem.Errorf(problem.CodeSnapshotProtected, "it may have files that exist nowhere else.").
-			Hint(hint.Sync.On(home).Intro("if you have just failed back,")).
-			Hint(hint.Tidy.For(whole.Operand()).Intro("to delete it anyway")), nil
+			Hint(hint.Sync.On(home).Intro("if you have just failed back,")).Hint(anyway), nil
 	}
 	if len(subvolumes) == 0 {
 		return nil, nil
