@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,17 +39,12 @@ type appliance struct {
 
 // newAppliance creates an appliance below dir with a pool of size bytes. The pool has no label, so a real
 // daemon on the same machine ignores it.
-func newAppliance(ctx context.Context, dir, name string, size int64) (*appliance, error) {
-	a := &appliance{name: name, dir: filepath.Join(dir, name), stop: func() error { return nil }}
+func newAppliance(dir, name, address string, size int64) (*appliance, error) {
+	a := &appliance{name: name, dir: filepath.Join(dir, name), address: address, stop: func() error { return nil }}
 	a.client = control.NewClient(a.socket(), 10*time.Second)
-	port, err := new(net.ListenConfig).ListenPacket(ctx, "udp4", "127.0.0.1:0") // find a free port
-	if err != nil {
-		return nil, fmt.Errorf("find a free port: %w", err)
-	}
-	a.address = port.LocalAddr().String()
 	program, err := os.Executable()
 	a.program = program
-	if err := errors.Join(err, port.Close(), os.MkdirAll(a.pool(), 0o700)); err != nil {
+	if err := errors.Join(err, os.MkdirAll(a.pool(), 0o700)); err != nil {
 		return nil, err
 	}
 	err = image.Create(a.image(), size, "")

@@ -94,6 +94,24 @@ func makeWorkDir(keep string) (string, error) {
 	return dir, cmp.Or(err, readErr)
 }
 
+// createAppliances creates the three members and the spare, each with a pool of size bytes.
+func (d *demo) createAppliances(ctx context.Context, size int64) error {
+	members := []string{"nas-a", "nas-b", "nas-c"}
+	addresses, err := freeAddresses(ctx, randomPort(), len(members)+1)
+	if err != nil {
+		return err
+	}
+	for i, name := range members {
+		a, err := newAppliance(d.dir, name, addresses[i], size)
+		if err != nil {
+			return err
+		}
+		d.appliances = append(d.appliances, a)
+	}
+	d.spare, err = newAppliance(d.dir, "nas-d", addresses[len(members)], size)
+	return err
+}
+
 // prepare creates the pools and fills the share with all of d.From, or with a sample of /usr/share.
 func (d *demo) prepare(ctx context.Context) error {
 	dir, limit := d.From, int64(0)
@@ -110,14 +128,7 @@ func (d *demo) prepare(ctx context.Context) error {
 		return err
 	}
 	size := max(4<<30, 2*onDisk+1<<30) &^ (1<<20 - 1) // sparse, with room for the user's own files
-	for _, name := range []string{"nas-a", "nas-b", "nas-c"} {
-		a, err := newAppliance(ctx, d.dir, name, size)
-		if err != nil {
-			return err
-		}
-		d.appliances = append(d.appliances, a)
-	}
-	if d.spare, err = newAppliance(ctx, d.dir, "nas-d", size); err != nil {
+	if err := d.createAppliances(ctx, size); err != nil {
 		return err
 	}
 	d.say("Copying %s, %s, from %s into the share %s of nas-a ...",
