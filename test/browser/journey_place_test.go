@@ -109,7 +109,7 @@ func TestJourney_MakeRoom(t *testing.T) {
 	a, b := paired(t)
 	a.share(t, "videos")
 	b.run(t, "pool", "allow", "tank", "nas-a", "--quota", "75M")
-	a.run(t, "protect", "--to", "nas-b", "--every", "1d", "--keep-at-least", "last=1", "--yes")
+	a.run(t, "protect", "--to", "nas-b", "--every", "1d", "--when-full", "stop", "--keep-at-least", "last=1", "--yes")
 	record := func() {
 		video := make([]byte, videoBytes)
 		_, err := rand.Read(video)
