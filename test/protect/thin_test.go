@@ -222,6 +222,24 @@ func TestThin_DeletesNothingForRansomware(t *testing.T) {
 	})
 }
 
+func TestThin_DeletesNothingForAStateThatWasRolledBack(t *testing.T) {
+	withFillingPlace(t, thinTo("last=1"), func(p *fillingPlace) {
+		p.fill(5, 48*time.Hour)
+		before := strings.Join(p.history("photos"), " ")
+		p.b.Halt()
+		p.a.Write("docs", map[string]string{"junk": meshtest.Blob(100, 2*videoBytes)})
+		p.a.WantSyncFailure("nas-b")
+		p.a.RollBack("docs", "20000101T000000Z")
+		p.a.Write("docs", map[string]string{"new": "work"})
+
+		p.b.Start()
+		time.Sleep(time.Minute)
+		p.a.WantSynced()
+		p.wantHistory(before)
+		p.b.WantFile(p.b.NewestPath("docs@nas-a"), "new", "work")
+	})
+}
+
 func TestThin_ApplyRestoresTheExportedSetting(t *testing.T) {
 	withFillingPlace(t, stopWhenFull(), func(p *fillingPlace) {
 		stops := p.a.MustExport()

@@ -17,6 +17,7 @@ import (
 // unthinned completes the sentence "It was not thinned".
 var unthinned = map[model.Unthinned]string{
 	model.ThinAlarm:       "because an alarm is open",
+	model.ThinRolledBack:  "for a state that was rolled back",
 	model.ThinUnchecked:   "because the new snapshots could not be checked for a mass change",
 	model.ThinTooLittle:   "because the run would still not fit: the rest is protected, or part of the minimum history",
 	model.ThinUnknownSize: "because the size of the run is unknown",

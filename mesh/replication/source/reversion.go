@@ -123,6 +123,27 @@ func (svc *Service) precedesTakeover(pool *pools.Pool, snap btrfs.Snapshot) (boo
 	return recorded.Rollback != part.Rollback, nil
 }
 
+// sendsGivenUpState reports whether the run sends a snapshot of the backlog whose work the last reversion has given up. That
+// may be the state of an attack, whose alarm the rollback has closed.
+func (s *sending) sendsGivenUpState() (bool, error) {
+	if !s.sendsBacklog() || s.sendsCurrent() {
+		return false, nil
+	}
+	reversions, err := s.svc.Catalog.In(s.pool).Reversions()
+	if err != nil {
+		return false, err
+	}
+	last, found := reversions.LastWriting(s.share.UUID)
+	if !found {
+		return false, nil
+	}
+	recorded, err := s.svc.Catalog.In(s.pool).ProvenanceOf(s.snap)
+	if err != nil {
+		return false, err
+	}
+	return last.Rollback.Declines(s.share.UUID, model.Snapshot{Origin: s.snap.Origin, Share: s.snap.ShareUUID, Provenance: recorded}), nil
+}
+
 // revertedTo returns the local copy of the snapshot that the share was last reverted to, if the target has that
 // snapshot too. Otherwise it returns zero.
 func (s *sending) revertedTo(ctx context.Context) (btrfs.Snapshot, error) {

@@ -27,7 +27,7 @@ func (s *sending) permitThinning(ctx context.Context) (*wire.Thinning, model.Unt
 		return nil, model.ThinUnchecked
 	}
 	running := seq.Filter(tasks, runsNow)
-	obstacle, err := s.findAlarm(ctx, running)
+	obstacle, err := s.findObstacle(ctx, running)
 	if err != nil {
 		s.svc.Log.Warn("snapshots not checked", "task", s.task.Name, "err", err)
 		return nil, model.ThinUnchecked
@@ -83,6 +83,18 @@ func (s *sending) permitFor(ctx context.Context, estimate int64) *wire.Thinning 
 }
 
 func isSameSet(a, b state.Task) bool { return !a.Set.IsZero() && a.Set == b.Set }
+
+// findObstacle returns why the snapshot of the run must not cost any history, or zero.
+func (s *sending) findObstacle(ctx context.Context, running []state.Task) (model.Unthinned, error) {
+	isGivenUp, err := s.sendsGivenUpState()
+	if err != nil {
+		return "", fmt.Errorf("look for a rollback: %w", err)
+	}
+	if isGivenUp {
+		return model.ThinRolledBack, nil
+	}
+	return s.findAlarm(ctx, running)
+}
 
 // findAlarm has the guard examine the snapshot of the run with its parts, and looks for an alarm about any share of this appliance.
 func (s *sending) findAlarm(ctx context.Context, running []state.Task) (model.Unthinned, error) {
