@@ -100,6 +100,7 @@ func wantHistoryBlocked(a *meshtest.Member, reason string) control.Drain {
 	return drain
 }
 
+//test:race
 func TestDrain_MovesHistoryAndPins(t *testing.T) {
 	withHistory(t, func(a, b, c *meshtest.Member) {
 		held := b.Committed(a, "photos")
