@@ -39,7 +39,8 @@ type Findings struct {
 	DeltaFailed  bool      `cbor:"91,keyasint,omitzero"` // send plain data until the next commit
 	FailingSince time.Time `cbor:"56,keyasint,omitzero"` // when the first of the consecutive Failures ended
 
-	// SkipBacklog makes the next run send the current state, because an older snapshot could not be sent.
+	// SkipBacklog makes the next run send the current state, because an older snapshot could not be sent. If a rollback has given that
+	// snapshot up, the run skips only such snapshots.
 	SkipBacklog bool `cbor:"50,keyasint,omitzero"`
 	// BacklogProblem says why snapshots that wait for the target were not taken or kept.
 	BacklogProblem string `cbor:"51,keyasint,omitzero"`

@@ -223,21 +223,40 @@ func TestThin_DeletesNothingForRansomware(t *testing.T) {
 }
 
 func TestThin_DeletesNothingForAStateThatWasRolledBack(t *testing.T) {
-	withFillingPlace(t, thinTo("last=1"), func(p *fillingPlace) {
-		p.fill(5, 48*time.Hour)
-		before := strings.Join(p.history("photos"), " ")
-		p.b.Halt()
-		p.a.Write("docs", map[string]string{"junk": meshtest.Blob(100, 2*videoBytes)})
-		p.a.WantSyncFailure("nas-b")
-		p.a.RollBack("docs", "20000101T000000Z")
-		p.a.Write("docs", map[string]string{"new": "work"})
+	for _, c := range []struct {
+		name         string
+		laterBytes   int // of a file that only the snapshots between the rollback and the current state have
+		wantVersions []string
+	}{
+		{"later snapshots fit", 1, []string{"", "first", "second", "current"}},
+		{"later snapshots never fit", 10 * videoBytes, []string{"", "current"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withFillingPlace(t, thinTo("last=1"), func(p *fillingPlace) {
+				p.fill(5, 48*time.Hour)
+				p.b.Halt()
+				p.a.Write("docs", map[string]string{"version": "attack", "junk": meshtest.Blob(100, 2*videoBytes)})
+				p.a.WantSyncFailure("nas-b")
+				p.a.RollBack("docs", "20000101T000000Z")
+				time.Sleep(time.Minute)
+				_, err := p.a.DeleteSnapshots(p.a.Ctx(), control.DeleteSnapshots{Share: "docs", Snapshot: "latest"}) // it would always fit
+				p.a.Check(err)
+				for _, version := range []string{"first", "second"} {
+					p.a.Write("docs", map[string]string{"version": version, "draft": meshtest.Blob(101, c.laterBytes)})
+					p.a.WantSyncFailure("nas-b")
+				}
+				p.a.Write("docs", map[string]string{"version": "current", "draft": "done"})
 
-		p.b.Start()
-		time.Sleep(time.Minute)
-		p.a.WantSynced()
-		p.wantHistory(before)
-		p.b.WantFile(p.b.NewestPath("docs@nas-a"), "new", "work")
-	})
+				p.b.Start()
+				time.Sleep(time.Minute)
+				p.a.WantSynced()
+				p.wantHistory("0 1 2 3 4 5")
+				if got := p.history("docs"); !slices.Equal(got, c.wantVersions) {
+					t.Errorf("docs has the versions %q, want %q", got, c.wantVersions)
+				}
+			})
+		})
+	}
 }
 
 func TestThin_ApplyRestoresTheExportedSetting(t *testing.T) {

@@ -257,6 +257,27 @@ func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task stri
 	return err
 }
 
+// narrowSkip limits a skip to the snapshots that a rollback has given up, if one of them has caused it. The later ones do not
+// have its files.
+func (s *sending) narrowSkip() error {
+	if !s.task.SkipBacklog {
+		return nil
+	}
+	givenUp, err := s.givenUp(s.here...)
+	if err != nil {
+		return fmt.Errorf("look for a rollback: %w", err)
+	}
+	if slices.Contains(givenUp, s.task.Begun) {
+		s.skipsOnly = givenUp
+	}
+	return nil
+}
+
+// skips reports whether the run passes over a snapshot of the backlog.
+func (s *sending) skips(snap btrfs.Snapshot) bool {
+	return s.task.SkipBacklog && (s.skipsOnly == nil || slices.Contains(s.skipsOnly, snap.Origin))
+}
+
 // sendsBacklog reports whether the run sends a snapshot of the backlog.
 func (s *sending) sendsBacklog() bool { return catalog.InBacklog(s.snap, s.task.Name) }
 

@@ -123,25 +123,31 @@ func (svc *Service) precedesTakeover(pool *pools.Pool, snap btrfs.Snapshot) (boo
 	return recorded.Rollback != part.Rollback, nil
 }
 
-// sendsGivenUpState reports whether the run sends a snapshot of the backlog whose work the last reversion has given up. That
-// may be the state of an attack, whose alarm the rollback has closed.
-func (s *sending) sendsGivenUpState() (bool, error) {
-	if !s.sendsBacklog() || s.sendsCurrent() {
-		return false, nil
-	}
-	reversions, err := s.svc.Catalog.In(s.pool).Reversions()
+// givenUp returns the snapshots of the backlog whose work the last reversion has given up. That may be the state of an attack,
+// whose alarm the rollback has closed.
+func (s *sending) givenUp(snapshots ...btrfs.Snapshot) (origins []btrfs.UUID, _ error) {
+	pool := s.svc.Catalog.In(s.pool)
+	reversions, err := pool.Reversions()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	last, found := reversions.LastWriting(s.share.UUID)
 	if !found {
-		return false, nil
+		return nil, nil
 	}
-	recorded, err := s.svc.Catalog.In(s.pool).ProvenanceOf(s.snap)
-	if err != nil {
-		return false, err
+	for _, snap := range snapshots {
+		if !catalog.InBacklog(snap, s.task.Name) {
+			continue
+		}
+		recorded, err := pool.ProvenanceOf(snap)
+		if err != nil {
+			return nil, err
+		}
+		if last.Rollback.Declines(s.share.UUID, model.Snapshot{Origin: snap.Origin, Share: snap.ShareUUID, Provenance: recorded}) {
+			origins = append(origins, snap.Origin)
+		}
 	}
-	return last.Rollback.Declines(s.share.UUID, model.Snapshot{Origin: s.snap.Origin, Share: s.snap.ShareUUID, Provenance: recorded}), nil
+	return origins, nil
 }
 
 // revertedTo returns the local copy of the snapshot that the share was last reverted to, if the target has that

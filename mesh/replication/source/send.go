@@ -41,6 +41,7 @@ type sending struct {
 	offered    []btrfs.UUID     // candidate parents named in the offer
 	foreign    []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
 	unmodified []btrfs.Snapshot // local snapshots that are not known to be modified
+	skipsOnly  []btrfs.UUID     // the origins that SkipBacklog applies to; nil means all
 	relatives  relatives
 	cloneFrom  btrfs.Snapshot // besides the parent, the stream may refer to its data; zero if there is none
 	to         destination

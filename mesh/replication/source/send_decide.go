@@ -58,6 +58,9 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if slices.Contains(s.have.Own, reverted.Origin) { // the parent, if the replica was deleted meanwhile
 		now.Own = append(now.Own, reverted.Origin)
 	}
+	if err := s.narrowSkip(); err != nil {
+		return plan.Decision{}, err
+	}
 	s.unmodified = nil
 	inReplica := origins(s.have)
 	for _, snap := range s.here {
@@ -66,7 +69,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		}
 		onTarget := inReplica[snap.Origin] || slices.Contains(now.Own, snap.Origin)
 		begun := slices.ContainsFunc(s.have.Partial, func(p wire.Partial) bool { return p.Snapshot == snap.Origin })
-		waiting := catalog.InBacklog(snap, s.task.Name) && !s.task.SkipBacklog
+		waiting := catalog.InBacklog(snap, s.task.Name) && !s.skips(snap)
 		if !onTarget && !begun && !waiting {
 			continue
 		}

@@ -26,6 +26,7 @@ func (s *sending) become(next state.RunState, change func(*state.Tx, *state.Run)
 		if first {
 			err := s.change(tx, func(t *state.Task) {
 				t.NextRun, t.Busy, t.Begun = rec.Number+1, "", cmp.Or(s.snap.Origin, t.Begun)
+				t.SkipBacklog = t.SkipBacklog && s.skipsOnly == nil // a failure of this run may still skip the rest
 				s.fulfil(t, rec)
 			})
 			if err != nil {

@@ -86,11 +86,11 @@ func isSameSet(a, b state.Task) bool { return !a.Set.IsZero() && a.Set == b.Set 
 
 // findObstacle returns why the snapshot of the run must not cost any history, or zero.
 func (s *sending) findObstacle(ctx context.Context, running []state.Task) (model.Unthinned, error) {
-	isGivenUp, err := s.sendsGivenUpState()
+	givenUp, err := s.givenUp(s.snap)
 	if err != nil {
 		return "", fmt.Errorf("look for a rollback: %w", err)
 	}
-	if isGivenUp {
+	if len(givenUp) > 0 && !s.sendsCurrent() {
 		return model.ThinRolledBack, nil
 	}
 	return s.findAlarm(ctx, running)
