@@ -280,31 +280,36 @@ func attackAndStopFastPlace(a, b *meshtest.Member, runSlow func()) string {
 
 //test:full
 func TestRollback_BeforeAlarmRefusesWhileANewerPinIsOutOfReach(t *testing.T) {
-	withUnequalPlaces(t, func(a, b *meshtest.Member, good map[string]string, runSlow func()) {
-		last := attackAndStopFastPlace(a, b, runSlow)
-		refused := a.TryRollback(control.Rollback{BeforeAlarm: true})
-		a.WantRefusal(refused, problem.CodePeerUnreachable)
-		if text := refused.Error.Text(); !strings.Contains(text, last) || !strings.Contains(text, "--allow-missing") {
-			a.T.Errorf("the error does not name snapshot %s and the way around it: %s", last, text)
-		}
-		b.Start()
-		a.Cluster.Advance(6 * time.Minute)
-		a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
-		a.WantExactly("docs", good)
-	})
+	for name, awaySeconds := range map[string]int64{"failed": 0, "away on purpose": 14 * 86400} {
+		t.Run(name, func(t *testing.T) {
+			withUnequalPlaces(t, func(a, b *meshtest.Member, good map[string]string, runSlow func()) {
+				a.Set("docs-nas-b", fmt.Sprintf(`{"away_seconds":%d}`, awaySeconds))
+				last := attackAndStopFastPlace(a, b, runSlow)
+				refused := a.TryRollback(control.Rollback{BeforeAlarm: true})
+				a.WantRefusal(refused, problem.CodePeerUnreachable)
+				if text := refused.Error.Text(); !strings.Contains(text, last) || !strings.Contains(text, "--allow-missing") {
+					a.T.Errorf("the error does not name snapshot %s and the way around it: %s", last, text)
+				}
+				b.Start()
+				a.Cluster.Advance(6 * time.Minute)
+				a.Succeeds(a.TryRollback(control.Rollback{BeforeAlarm: true}))
+				a.WantExactly("docs", good)
+			})
+		})
+	}
 }
 
 //test:full
 func TestRollback_BeforeAlarmNamesTheNewerPinThatItPassesOver(t *testing.T) {
-	for name, isAway := range map[string]bool{"allowed": false, "away on purpose": true} {
+	for name, isArchived := range map[string]bool{"allowed": false, "archived": true} {
 		t.Run(name, func(t *testing.T) {
 			withUnequalPlaces(t, func(a, b *meshtest.Member, _ map[string]string, runSlow func()) {
 				last := attackAndStopFastPlace(a, b, runSlow)
-				if isAway {
+				if isArchived {
 					_, err := a.ArchiveTask(a.Ctx(), control.TaskRequest{Task: "docs-nas-b"})
 					a.Check(err)
 				}
-				request := control.Rollback{BeforeAlarm: true, AllowMissing: !isAway}
+				request := control.Rollback{BeforeAlarm: true, AllowMissing: !isArchived}
 				if warnings := fmt.Sprint(a.Succeeds(a.TryRollback(request)).Warnings); !strings.Contains(warnings, last) {
 					a.T.Errorf("the warnings %s do not name snapshot %s", warnings, last)
 				}

@@ -177,7 +177,7 @@ func (r *rollingBack) beforeAlarm(
 }
 
 // checkOutOfReach fails if a place that cannot be searched has pinned a state that may be the last before an attack on
-// a subvolume. It only adds a notice if the owner has accepted that, or expects the place to be away.
+// a subvolume. It only adds a notice if the owner has accepted that, or has archived the task of that place.
 func (r *rollingBack) checkOutOfReach(in rollbackPool, share string, open []restore.Bound) error {
 	newer, found := outOfReach(open)
 	if !found {
@@ -186,7 +186,7 @@ func (r *rollingBack) checkOutOfReach(in rollbackPool, share string, open []rest
 	inv := in.finder.Reported()
 	c := newer.Copy
 	place := r.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
-	if writer, _ := inv.Writer(c.Route()); writer.IsExcused() || r.req.AllowMissing {
+	if writer, _ := inv.Writer(c.Route()); writer.Phase == task.Archived || r.req.AllowMissing {
 		r.result.Notices = append(r.result.Notices, finding.Notice{Share: share, Finding: finding.PinOutOfReach{
 			Snapshot: newer.Snapshot, Place: place,
 		}})

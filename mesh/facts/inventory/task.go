@@ -172,6 +172,3 @@ func (t Task) Continues(c Copy) bool {
 	isFromHome := t.StandIn && c.ID.Source == t.Target && c.ShareID == t.ID
 	return isPromoted || isFromHome
 }
-
-// IsExcused reports whether the owner expects the target of t to be unavailable at times.
-func (t Task) IsExcused() bool { return t.Settings.MayBeAway() || t.Phase == task.Archived }
