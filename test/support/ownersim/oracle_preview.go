@@ -235,9 +235,6 @@ func (s *sim) checkPromisedSettings(c previewed, p promise, before []control.Tas
 		case !hasException && c.wants != nil && c.wants(t) && !isRetention(got.KeepTarget, c.rules):
 			s.fail("%s has %s, although the owner asked for %s", t.Name, got.KeepTarget, c.rules)
 		}
-		if exists && s.placeRules[t.Name] && t.Policy != "" && got.KeepTarget == s.policyCalled(t.Policy).KeepTarget {
-			delete(s.placeRules, t.Name) // the policy has caught up with it
-		}
 		if hasException && exists && got.KeepTarget != t.KeepTarget {
 			s.exceptions[t.Name] = s.isListed(t.Name) // the policy may have caught up with it
 		}
