@@ -43,6 +43,32 @@ func TestFailover_RelayedCopy(t *testing.T) {
 	}
 }
 
+func TestFailover_RelayPausesUntilTheUndo(t *testing.T) {
+	for name, isGranted := range map[string]bool{"with a grant on the relay": true, "without one": false} {
+		t.Run(name, func(t *testing.T) {
+			meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
+				b.Add("photos@nas-a", c, 300)
+				time.Sleep(time.Minute)
+				a.Grant(c)
+				if isGranted {
+					b.Grant(c)
+				}
+				a.Crash()
+				time.Sleep(time.Minute)
+				c.Succeeds(c.TryFailover(a))
+				a.Start()
+				f.Advance(11 * time.Minute)
+				b.WantCondition("task.replica_promoted", false)
+
+				c.Succeeds(c.TryUndoFailover(a))
+				a.Write("photos", map[string]string{"after": "the undo"})
+				f.Advance(16 * time.Minute)
+				c.WantFile(c.NewestPath("photos@nas-a@nas-b"), "after", "the undo")
+			})
+		})
+	}
+}
+
 // failOverToRelayed has b relay the tree of a to c, which takes it over and writes version 2.
 func failOverToRelayed(a, b, c *meshtest.Member) {
 	b.Add("photos@nas-a", c, 300)

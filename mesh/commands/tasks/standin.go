@@ -17,7 +17,7 @@ import (
 	"btrmesh/state/task"
 )
 
-// ResumeSuperseded resumes the replication of the shares whose failover has ended without a failback.
+// ResumeSuperseded resumes the replication of the shares and relayed copies whose failover has ended without a failback.
 func (svc *Service) ResumeSuperseded(ctx context.Context) error {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks) // much cheaper than a tree
 	if err != nil {
@@ -36,7 +36,11 @@ func (svc *Service) ResumeSupersededNow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(table.Tasks, func(t state.Task) bool { return table.Of(t).Role == shares.Superseded }) {
+	awaitsEnd := func(t state.Task) bool {
+		isRetiredRelay := lifecycle.KindOf(t) == lifecycle.Relay && lifecycle.PhaseOf(t) == task.Retired
+		return table.Of(t).Role == shares.Superseded || isRetiredRelay
+	}
+	if !slices.ContainsFunc(table.Tasks, awaitsEnd) {
 		return nil
 	}
 	asked := svc.Now()

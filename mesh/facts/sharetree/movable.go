@@ -6,6 +6,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/seq"
 	"btrmesh/mesh/facts/inventory"
+	"btrmesh/mesh/facts/lifecycle"
 	"btrmesh/mesh/facts/shares"
 	"btrmesh/state/task"
 )
@@ -62,9 +63,14 @@ func (s *Share) WasPromotedFrom(source certs.ID) bool {
 	return s.PromotedFrom != nil && s.PromotedFrom.ID.Source == source
 }
 
-// AllToUndo returns the shares and parts that the undoing of a failover selects. It omits those that a failback has taken home.
+// AllToUndo returns the shares and parts that the undoing of a failover selects. It omits those that a failback has taken home,
+// and those that are gone on both appliances.
 func (tree *Tree) AllToUndo(standIn, home certs.ID) []*Share {
-	return seq.Filter(tree.StandIns(standIn, home), func(s *Share) bool { return s.Role != shares.HandedOver || s.PromotedFrom != nil })
+	return seq.Filter(tree.StandIns(standIn, home), func(s *Share) bool {
+		_, isAtHome := s.Original()
+		isOver := s.Role == shares.HandedOver || (s.IsGone() && !isAtHome)
+		return !isOver || s.PromotedFrom != nil
+	})
 }
 
 // IsUndone reports whether the failover that made s has been undone completely.
@@ -97,8 +103,9 @@ func (l Link) AwaitsDecision() bool {
 	return l.Role == shares.Superseded && !l.ID.IsZero() && l.Target != l.From.Appliance
 }
 
-// Resumable returns the retired links of an appliance whose failover has ended. A part waits for the share around it.
-func (tree *Tree) Resumable(home certs.ID) (links []Link) {
+// Resumable returns the retired tasks of an appliance whose failover has ended. A part waits for the share around it.
+func (tree *Tree) Resumable(home certs.ID) []inventory.Task {
+	tasks := seq.Filter(tree.TasksOf(home), tree.isResumableRelay)
 	isRetired := func(l Link) bool { return l.Phase == task.Retired }
 	for _, s := range tree.On(home) {
 		waits := false
@@ -106,8 +113,17 @@ func (tree *Tree) Resumable(home certs.ID) (links []Link) {
 			waits = waits || slices.ContainsFunc(outer.Links(), func(l Link) bool { return isRetired(l) && !l.FailoverHasEnded() })
 		}
 		if !waits {
-			links = append(links, seq.Filter(s.Links(), isRetired)...)
+			tasks = append(tasks, seq.Filter(s.Tasks, func(t inventory.Task) bool { return t.Phase == task.Retired })...)
 		}
 	}
-	return links
+	return tasks
+}
+
+// isResumableRelay reports whether t is a relay that stopped for a promotion of its copy, which has since ended.
+func (tree *Tree) isResumableRelay(t inventory.Task) bool {
+	if t.Kind != lifecycle.Relay || t.Phase != task.Retired || t.IsGone() {
+		return false
+	}
+	c, exists := tree.Copy(t.Route())
+	return exists && c.State != inventory.Promoted
 }

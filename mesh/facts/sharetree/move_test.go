@@ -180,3 +180,18 @@ func TestTree_UndoneFailoverIsResumableDespiteANamesake(t *testing.T) {
 		t.Errorf("%d links resume after the failover, want 1", len(got))
 	}
 }
+
+func TestTree_AllToUndoOmitsAShareThatIsGoneOnBothSides(t *testing.T) {
+	p := treetest.New()
+	p.FailOver("docs")
+	p.Copy(nasA, "docs").State = inventory.Intact
+	p.Copy(nasA, "docs").Promotion = inventory.Promotion{}
+	p.Task(nasB, "docs").Drift = inventory.Deleted
+	if got := p.Tree().AllToUndo(nasB, nasA); len(got) != 1 {
+		t.Errorf("%d shares can return to their original, want 1", len(got))
+	}
+	p.Task(nasA, "docs").Drift = inventory.Deleted
+	if got := p.Tree().AllToUndo(nasB, nasA); len(got) != 0 {
+		t.Errorf("%d shares are selected although none is left", len(got))
+	}
+}

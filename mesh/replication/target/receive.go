@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -180,8 +181,8 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	return r.receive(ctx)
 }
 
-// promotedTasks returns the task that sends the promoted share back to the source,
-// and reports whether that share has any task.
+// promotedTasks returns the task that sends the promoted share back to the source, or to the appliance whose
+// share the source relays. It also reports whether that share has any task.
 func (r *receiving) promotedTasks() (reverseTask string, hasTask bool) {
 	if r.replica.Promoted == nil {
 		return "", false
@@ -190,8 +191,10 @@ func (r *receiving) promotedTasks() (reverseTask string, hasTask bool) {
 	if err != nil { // the source's task is then not retired automatically
 		r.svc.Log.Warn("tasks not read", "err", err)
 	}
+	relayedFrom := strings.Split(r.offer.Share, "@")[1:]
 	for _, t := range tasks {
-		if t.Enabled && t.Target == r.in.Peer() && t.ShareUUID == r.replica.Promoted.UUID {
+		leadsBack := t.Target == r.in.Peer() || slices.Contains(relayedFrom, r.svc.Peers.NameOf(t.Target))
+		if t.Enabled && leadsBack && t.ShareUUID == r.replica.Promoted.UUID {
 			return t.Name, true
 		}
 		hasTask = hasTask || t.ShareUUID == r.replica.Promoted.UUID || shares.Lineage(t) == r.replica.Promoted.UUID
