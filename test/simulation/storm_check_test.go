@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/core/control"
+	"btrmesh/mesh/core/copystate"
 	"btrmesh/state"
 	"btrmesh/state/task"
 	"btrmesh/test/support/btrfstest"
@@ -159,6 +160,9 @@ func (o *owners) rest() {
 		}
 	}
 	time.Sleep(time.Minute)
+	for _, repeat := range o.halfWay {
+		repeat()
+	}
 	o.tasks(func(m, _ *meshtest.Member, t state.Task) {
 		_, err := m.EnableTask(m.Ctx(), control.TaskRequest{Task: t.Name})
 		_, unset := m.EditTask(m.Ctx(), control.EditTask{Task: t.Name, Set: []byte(`{"every_seconds":60,"limit_bytes_per_second":0}`)})
@@ -188,6 +192,10 @@ func (o *owners) checkProgress(source, target *meshtest.Member, t state.Task) {
 		o.note("%s of %s is %s: %s", t.Name, source.Name, shown.State, shown.Reason)
 		return
 	case control.StateOK:
+	case control.State(copystate.Uncounted):
+		if t.ReceivedFrom != t.Target { // only a relay can lead back to the disk of its share
+			o.T.Errorf("%s of %s is not counted: %s", t.Name, source.Name, shown.Reason)
+		}
 	default:
 		o.T.Errorf("%s of %s is %s: %s; %q", t.Name, source.Name, shown.State, shown.Reason, source.RunLog(t.Name))
 		return

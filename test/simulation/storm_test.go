@@ -48,6 +48,8 @@ type owners struct {
 	known  map[string]bool       // states that a share had at some time
 	holds  map[btrfs.UUID]string // expected contents of each share and snapshot, by original UUID
 	common map[string]time.Time  // newest snapshot on both sides, by source and task
+
+	halfWay []func() // repeat the failovers that a fault has stopped
 }
 
 // begin grants every pool to every member and creates the first shares and tasks.
@@ -191,9 +193,16 @@ func (o *owners) failOverAs() {
 
 func (o *owners) failOver() {
 	if m, r, ok := o.replica(); ok {
-		_, err := m.TakeOverAs(r, "")
-		o.note("%s fails over to %s: %v", m.Name, r, err)
-		o.acceptReturnInPlace(m, r)
+		o.failOverTo(m, r)
+	}
+}
+
+func (o *owners) failOverTo(m *meshtest.Member, replica string) {
+	_, err := m.TakeOverAs(replica, "")
+	o.note("%s fails over to %s: %v", m.Name, replica, err)
+	o.acceptReturnInPlace(m, replica)
+	if err != nil && problem.AsError(err).Code == problem.CodeRestoreIncomplete {
+		o.halfWay = append(o.halfWay, func() { o.failOverTo(m, replica) })
 	}
 }
 
