@@ -69,6 +69,42 @@ func TestFailover_RelayPausesUntilTheUndo(t *testing.T) {
 	}
 }
 
+func TestFailover_RelayStopsIfTheOriginWasRenamed(t *testing.T) {
+	meshtest.WithTree(t, false, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
+		b.Add("photos@nas-a", c, 300)
+		time.Sleep(time.Minute)
+		a.Grant(c)
+		_, err := a.RenameAppliance(a.Ctx(), control.RenameAppliance{Name: "attic"})
+		a.Check(err)
+		a.Name = "attic"
+		f.Advance(6 * time.Minute)
+		a.Crash()
+		time.Sleep(time.Minute)
+		c.Succeeds(c.TryFailover(a))
+		a.Start()
+		f.Advance(11 * time.Minute)
+		b.WantCondition("task.replica_promoted", false)
+	})
+}
+
+//test:full
+func TestFailover_RelayResumesAfterFailbackAndTidy(t *testing.T) {
+	meshtest.WithTree(t, true, func(f *meshtest.Cluster, a, b, c *meshtest.Member) {
+		failOverToRelayed(a, b, c)
+		a.Start()
+		f.Advance(11 * time.Minute)
+		handOver(c, a, "photos")
+		a.Succeeds(a.TryFailback(c))
+		f.Advance(11 * time.Minute)
+		tidyUp(c)
+
+		a.Write("photos", map[string]string{"after": "the failback"})
+		f.Advance(6 * time.Minute) // to nas-b
+		f.Advance(6 * time.Minute) // and on to nas-c
+		c.WantFile(c.NewestPath("photos@nas-a@nas-b"), "after", "the failback")
+	})
+}
+
 // failOverToRelayed has b relay the tree of a to c, which takes it over and writes version 2.
 func failOverToRelayed(a, b, c *meshtest.Member) {
 	b.Add("photos@nas-a", c, 300)

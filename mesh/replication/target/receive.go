@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -181,19 +180,19 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	return r.receive(ctx)
 }
 
-// promotedTasks returns the task that sends the promoted share back to the source, or to the appliance whose
-// share the source relays. It also reports whether that share has any task.
+// promotedTasks returns the task that sends the promoted share back to the source, or to its home, which differs
+// if the source is a relay. It also reports whether that share has any task.
 func (r *receiving) promotedTasks() (reverseTask string, hasTask bool) {
 	if r.replica.Promoted == nil {
 		return "", false
 	}
-	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
+	table, err := state.Read(r.svc.Store, shares.Read)
 	if err != nil { // the source's task is then not retired automatically
 		r.svc.Log.Warn("tasks not read", "err", err)
 	}
-	relayedFrom := strings.Split(r.offer.Share, "@")[1:]
-	for _, t := range tasks {
-		leadsBack := t.Target == r.in.Peer() || slices.Contains(relayedFrom, r.svc.Peers.NameOf(t.Target))
+	for _, t := range table.Tasks {
+		home := table.Of(t).Home
+		leadsBack := t.Target == r.in.Peer() || (!home.IsZero() && t.Target == home)
 		if t.Enabled && leadsBack && t.ShareUUID == r.replica.Promoted.UUID {
 			return t.Name, true
 		}
