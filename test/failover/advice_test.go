@@ -131,7 +131,7 @@ func TestFailback_TellsNamesakesApart(t *testing.T) {
 				b.Halt()
 				usb := f.NewFake("usb")
 				b.Check(usb.CreateShare("photos"))
-				b.USB = meshtest.NewVolume(usb)
+				b.USB = b.Cluster.NewVolume(usb)
 				b.Start()
 				time.Sleep(20 * time.Second)
 				own := b.Add("usb:photos", a, 300)

@@ -229,7 +229,7 @@ func TestStatus_UnpluggedDiskIsOffline(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
 		a.Halt()
-		a.USB = meshtest.NewVolume(a.Cluster.NewFake("usb"))
+		a.USB = a.Cluster.NewDisk("usb")
 		a.AutoPools = true
 		a.Start()
 		meshtest.SmallShare(a)

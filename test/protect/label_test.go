@@ -39,7 +39,7 @@ func TestProtect_TellsDisksWithOneLabelApart(t *testing.T) {
 		a.WantSynced()
 
 		second := f.NewFake("usb")
-		plugIn(meshtest.NewVolume(second))
+		plugIn(a.Cluster.NewVolume(second))
 		if held, _ := second.Replicas(a.Ctx()); len(held) > 0 {
 			f.T.Fatal("a disk has got copies because of its label")
 		}
@@ -53,7 +53,7 @@ func TestProtect_TellsDisksWithOneLabelApart(t *testing.T) {
 		a.WantTasks("photos-usb photos-usb-2")
 
 		third := f.NewFake("usb")
-		plugIn(meshtest.NewVolume(third))
+		plugIn(a.Cluster.NewVolume(third))
 		_, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb"})
 		a.Check(err)
 		a.WantSynced()

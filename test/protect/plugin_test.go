@@ -187,7 +187,7 @@ func TestForgetPool_EndsTheWaitForAVisitingDisk(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
 		a.Halt()
-		a.USB = meshtest.NewVolume(a.Cluster.NewFake("guest"))
+		a.USB = a.Cluster.NewDisk("guest")
 		a.AutoPools = true
 		a.Start()
 		a.NewShare("photos", map[string]string{"note": "first"})

@@ -27,7 +27,7 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		a.WantState(task, control.StateOK, "")
 		b.Halt()
 		b.Fake = b.Cluster.NewFake("tank")
-		b.Volume = meshtest.NewVolume(b.Fake)
+		b.Volume = b.Cluster.NewVolume(b.Fake)
 		b.Start()
 		time.Sleep(3 * time.Minute)
 		a.WantState(task, control.State(copystate.Unknown), "unavailable") // the old disk may come back
@@ -68,7 +68,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		a.Churn("my photos", 2) // both targets now have the same snapshot
 		a.Halt()
 		a.Fake = a.Cluster.NewFake("tank")
-		a.Volume = meshtest.NewVolume(a.Fake)
+		a.Volume = a.Cluster.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)
 		restore := "sudo btrmesh restore " + tasks[0] + " --as 'my photos'"
@@ -110,7 +110,7 @@ func TestAdoptPool_SourceSendsFromNewDisk(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.Halt()
 		a.Fake = a.Cluster.NewFake("tank")
-		a.Volume = meshtest.NewVolume(a.Fake)
+		a.Volume = a.Cluster.NewVolume(a.Fake)
 		a.NewShare("photos", map[string]string{"from": "a backup"})
 		a.Start()
 		time.Sleep(20 * time.Second)
@@ -130,7 +130,7 @@ func TestAdoptPool_SuggestsOneRestoreForAShareWithItsParts(t *testing.T) {
 	meshtest.WithProtectedTree(t, func(_ *meshtest.Cluster, a, _ *meshtest.Member) {
 		a.Halt()
 		a.Fake = a.Cluster.NewFake("tank")
-		a.Volume = meshtest.NewVolume(a.Fake)
+		a.Volume = a.Cluster.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)
 		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank", DryRun: true})
@@ -155,7 +155,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 	meshtest.WithPair(t, 60, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
 		time.Sleep(5 * time.Second)
 		a.Halt()
-		a.USB = meshtest.NewVolume(a.Cluster.NewFake("usb"))
+		a.USB = a.Cluster.NewDisk("usb")
 		a.Start()
 		for _, op := range []btrfstest.Op{
 			btrfstest.OpSpace, btrfstest.OpShares, btrfstest.OpShare, btrfstest.OpSnapshots, btrfstest.OpReplicas,
@@ -214,7 +214,7 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 func TestPools_ListingFindsNewLabel(t *testing.T) {
 	meshtest.WithCluster(t, 1, func(f *meshtest.Cluster) {
 		a := f.Nodes[0]
-		usb := meshtest.NewVolume(f.NewFake("usb"))
+		usb := f.NewDisk("usb")
 		seen := []btrfs.Mount{
 			usb.Mount("/usb"), {Path: "/y", Err: &btrfs.Error{Op: "open pool", Path: "/y", Err: syscall.EACCES}},
 		}

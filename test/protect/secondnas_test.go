@@ -11,7 +11,7 @@ func TestProtect_AddsAPeerBesideADisk(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		a.Halt()
-		a.USB = meshtest.NewVolume(f.NewFake("usb"))
+		a.USB = f.NewDisk("usb")
 		a.Start()
 		a.NewShare("photos", map[string]string{"one": "1"})
 		a.MustProtect(meshtest.HourlyTo("nas-a:usb"))

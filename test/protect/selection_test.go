@@ -121,7 +121,7 @@ func TestSelection_SurvivesARecovery(t *testing.T) {
 		a.Cluster.Advance(11 * time.Minute)
 		a.Halt()
 		a.Fake = a.Cluster.NewFake("tank")
-		a.Volume = meshtest.NewVolume(a.Fake)
+		a.Volume = a.Cluster.NewVolume(a.Fake)
 		a.Reinstall()
 		a.SucceedItself(b)
 		a.NewShare("diary", map[string]string{"file": "secret"})
@@ -241,7 +241,7 @@ func TestLaterDisk_IsOfferedAndNotSent(t *testing.T) {
 		a.Check(visitor.CreateShare("films"))
 		a.Halt()
 		a.AutoPools = true
-		a.USB = meshtest.NewVolume(visitor)
+		a.USB = a.Cluster.NewVolume(visitor)
 		a.Start()
 		a.MustProtect(control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(600))}})
 		a.MustProtect(meshtest.HourlyTo("box"))

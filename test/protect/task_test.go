@@ -47,7 +47,7 @@ func TestAddTask_SameShareNameInTwoPools(t *testing.T) {
 	meshtest.WithCluster(t, 2, func(f *meshtest.Cluster) {
 		t, a, b := f.T, f.Nodes[0], f.Nodes[1]
 		a.Halt()
-		a.USB = meshtest.NewVolume(a.Cluster.NewFake("old disk"))
+		a.USB = a.Cluster.NewDisk("old disk")
 		a.Start()
 		meshtest.PairNodes(a, b)
 		a.NewShare("photos", map[string]string{"in": "tank"})

@@ -98,7 +98,7 @@ func TestLocalTarget_CopiesToReplacementDiskOnceAdopted(t *testing.T) {
 		})
 		time.Sleep(10 * time.Second)
 		a.Halt()
-		a.USB = meshtest.NewVolume(f.NewFake("usb"))
+		a.USB = f.NewDisk("usb")
 		a.Start()
 
 		plan, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "usb", DryRun: true})

@@ -135,7 +135,7 @@ func TestRelay_FromASecondPoolWorksBesideADirectTask(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
 		a.Halt()
-		a.USB = meshtest.NewVolume(f.NewFake("usb"))
+		a.USB = f.NewDisk("usb")
 		a.Start()
 		meshtest.PairNodes(a, b)
 		meshtest.SmallShare(a)

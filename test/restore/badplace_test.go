@@ -72,8 +72,7 @@ func allFour(badPlace) []string { return []string{"nas-a:usb", "cloud", "nas-b",
 
 func newFourPlaces(f *meshtest.Cluster, targets []string) *fourPlaces {
 	p := &fourPlaces{Member: f.Nodes[0], other: f.Nodes[1], bucket: f.StartBucket(s3test.Options{})}
-	p.USB = meshtest.NewVolume(f.NewFake("usb"))
-	p.USB.Scratch = p.Volume.Scratch
+	p.USB = f.NewDisk("usb")
 	p.Restart()
 	meshtest.PairNodes(p.Member, p.other)
 	for _, share := range fourPlacesShares {

@@ -17,7 +17,7 @@ import (
 func TestRecover_FromABackupDiskRestoresThePolicy(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
-		usb := meshtest.NewVolume(f.NewFake("usb"))
+		usb := f.NewDisk("usb")
 		plugInto(a, usb)
 		a.NewTree()
 		a.MustProtect(meshtest.HourlyTo("nas-a:usb"))
@@ -86,7 +86,7 @@ func TestRecover_AddsADiskThatThePolicyOnTheFirstOneLacks(t *testing.T) {
 		a.Start()
 		b.Start()
 		a.NewTree()
-		disks := []*meshtest.Volume{meshtest.NewVolume(f.NewFake("home")), meshtest.NewVolume(f.NewFake("work"))}
+		disks := []*meshtest.Volume{f.NewDisk("home"), f.NewDisk("work")}
 		for _, disk := range disks {
 			plugInto(a, disk)
 			rotation := control.SetPolicy{To: []string{"nas-a:" + disk.Fake.Label()}, Set: task.Patch{AwaySeconds: new(int64(14 * 86400))}}
@@ -114,7 +114,7 @@ func TestRecover_AddsADiskThatThePolicyOnTheFirstOneLacks(t *testing.T) {
 //test:full
 func TestRecover_MovesANamedShareToAnotherPoolAfterAFailure(t *testing.T) {
 	withSuccessor(t, func(_, c *meshtest.Member, _ meshtest.Vault) {
-		plugInto(c, meshtest.NewVolume(c.Cluster.NewFake("large")))
+		plugInto(c, c.Cluster.NewDisk("large"))
 		time.Sleep(time.Minute)
 		c.Fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.ENOSPC, Every: true})
 		last := c.TryRecover(only("photos"))
@@ -133,7 +133,7 @@ func TestRecover_MovesANamedShareToAnotherPoolAfterAFailure(t *testing.T) {
 func TestRecover_FromAVaultDoesNotAskForAGrantOfTheFormerDisk(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
-		plugInto(a, meshtest.NewVolume(f.NewFake("usb")))
+		plugInto(a, f.NewDisk("usb"))
 		a.NewTree()
 		a.MustProtect(meshtest.HourlyTo("nas-a:usb"))
 		v := a.MustAddVault("cloud")

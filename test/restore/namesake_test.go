@@ -20,7 +20,7 @@ func withMovedShare(t *testing.T, test func(a, b *meshtest.Member)) {
 		a.DeleteShares("photos")
 		usb := f.NewFake("usb")
 		a.Check(usb.CreateShare("photos"))
-		a.USB = meshtest.NewVolume(usb)
+		a.USB = a.Cluster.NewVolume(usb)
 		a.Start()
 		time.Sleep(time.Minute)
 		test(a, b)

@@ -293,7 +293,7 @@ func TestRecover_NeverSubstitutesTheChosenPool(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.Halt()
 		b.Halt()
-		b.USB = meshtest.NewVolume(b.Cluster.NewFake("usb"))
+		b.USB = b.Cluster.NewDisk("usb")
 		b.Start()
 		time.Sleep(time.Minute)
 		b.Replace("nas-a", b)

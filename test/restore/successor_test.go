@@ -108,7 +108,7 @@ func TestSuccessor_NewerWorkIsOfferedUntilItIsRestored(t *testing.T) {
 func TestSuccessor_IsLedToTheDiskThatItHasAdopted(t *testing.T) {
 	meshtest.WithUncheckedCluster(t, 2, func(f *meshtest.Cluster) {
 		a, b := f.Nodes[0], f.Nodes[1]
-		usb := meshtest.NewVolume(f.NewFake("usb"))
+		usb := f.NewDisk("usb")
 		plugInto(a, usb)
 		a.NewTree()
 		a.MustProtect(meshtest.HourlyTo("nas-a:usb"))

@@ -110,7 +110,7 @@ func TestRestoreTask_TwoSnapshotsInOneSecond(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.Halt()
 		a.Fake = a.Cluster.NewFake("tank")
-		a.Volume = meshtest.NewVolume(a.Fake)
+		a.Volume = a.Cluster.NewVolume(a.Fake)
 		a.Start()
 		time.Sleep(20 * time.Second)
 		if _, err := a.AdoptPool(a.Ctx(), control.AdoptPool{Pool: "tank"}); err != nil {

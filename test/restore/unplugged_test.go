@@ -21,7 +21,7 @@ func withFoundDisk(t *testing.T, test func(a *meshtest.Member, diskTask string))
 			meshtest.WithUncheckedCluster(t, 1, func(f *meshtest.Cluster) {
 				a := f.Nodes[0]
 				a.AutoPools = true
-				plugInto(a, meshtest.NewVolume(f.NewFake("usb")))
+				plugInto(a, f.NewDisk("usb"))
 				a.NewTree()
 				a.MustProtect(control.SetPolicy{To: []string{"nas-a:usb"}, Set: set})
 				a.WantSynced()

@@ -93,7 +93,7 @@ func newDesk(c *meshtest.Cluster, seed uint64) *desk {
 		a.MustAddVault(place)
 	default:
 		a.Halt()
-		a.USB = meshtest.NewVolume(c.NewFake("usb"))
+		a.USB = c.NewDisk("usb")
 		a.Start()
 	}
 	for _, share := range d.shares {

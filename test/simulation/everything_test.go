@@ -176,9 +176,7 @@ func (h *hoarder) settle() {
 }
 
 func (h *hoarder) loseDisk() {
-	scratch := h.Volume.Scratch
 	h.ReplaceDisk()
-	h.Volume.Scratch = scratch
 	h.note("replace the disk")
 	if err := h.RecoverAll(); err != nil {
 		h.fail("recover: %v", err)

@@ -37,7 +37,7 @@ func driveEdits(t *testing.T, config ownersim.Config) {
 	meshtest.WithUncheckedCluster(t, 3, func(f *meshtest.Cluster) {
 		source := f.Nodes[0]
 		source.AutoPools = true
-		source.USB = meshtest.NewVolume(f.NewFake(ownersim.USB))
+		source.USB = f.NewDisk(ownersim.USB)
 		source.USB.Unmount(fs.ErrNotExist)
 		source.Restart()
 		ownersim.Run(f.T, config,

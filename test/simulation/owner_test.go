@@ -78,8 +78,7 @@ type simulatedAppliance struct {
 // newSimulatedAppliance restarts m with a second pool.
 func newSimulatedAppliance(m *meshtest.Member) *simulatedAppliance {
 	newDisk := func(label string) *meshtest.Volume {
-		v := meshtest.NewVolume(m.Cluster.NewFake(label))
-		v.Scratch = m.Volume.Scratch
+		v := m.Cluster.NewDisk(label)
 		v.FailsOnRot = true
 		return v
 	}

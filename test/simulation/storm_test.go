@@ -56,9 +56,8 @@ type owners struct {
 func (o *owners) begin() {
 	a := o.Nodes[0]
 	a.Halt()
-	a.USB = meshtest.NewVolume(a.Cluster.NewFake("usb"))
+	a.USB = a.Cluster.NewDisk("usb")
 	a.Start()
-	a.USB.Scratch = o.T.TempDir()
 	for _, m := range o.Nodes {
 		m.Volume.Kept.Most.Store(1 << 20)
 	}

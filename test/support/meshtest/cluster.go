@@ -207,12 +207,10 @@ func (f *Cluster) Build(name string, id *certs.Identity, conn net.PacketConn) *M
 		f.T.Fatal(err)
 	}
 	fake := f.NewFake("tank")
-	m := &Member{
-		T: f.T, Cluster: f, Name: name, Fake: fake, Volume: NewVolume(fake), Identity: id, Store: store, Conn: conn,
+	return &Member{
+		T: f.T, Cluster: f, Name: name, Fake: fake, Volume: f.NewVolume(fake), Identity: id, Store: store, Conn: conn,
 		Log: &LogBuffer{}, StateDir: f.T.TempDir(),
 	}
-	m.Volume.Scratch = f.T.TempDir()
-	return m
 }
 
 // LogBuffer is an in-memory log. It is safe for concurrent use.

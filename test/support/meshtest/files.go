@@ -65,7 +65,7 @@ func (m *Member) ReplaceDisk() {
 func (m *Member) SwapDisk() {
 	m.Halt()
 	m.Fake = m.Cluster.NewFake("tank")
-	m.Volume = NewVolume(m.Fake)
+	m.Volume = m.Cluster.NewVolume(m.Fake)
 	m.Volume.MarkUnused()
 	m.Start()
 	time.Sleep(20 * time.Second)

@@ -198,10 +198,8 @@ func (m *Member) CopyToNewDisk(shares ...string) {
 	m.T.Helper()
 	m.Halt()
 	old := m.Fake
-	scratch := m.Volume.Scratch
 	m.Fake = m.Cluster.NewFake("tank")
-	m.Volume = NewVolume(m.Fake)
-	m.Volume.Scratch = scratch
+	m.Volume = m.Cluster.NewVolume(m.Fake)
 	m.Volume.MarkUnused()
 	for _, share := range shares {
 		files, err := old.Files(share)

@@ -66,8 +66,7 @@ func (r *Rotation) PlugIn(disk *Volume) {
 // AddDisks restarts m with the mounted pools usb1 and usb2.
 func (m *Member) AddDisks() [2]*Volume {
 	m.Halt()
-	m.USB, m.usb2 = NewVolume(m.Cluster.NewFake("usb1")), NewVolume(m.Cluster.NewFake("usb2"))
-	m.USB.Scratch, m.usb2.Scratch = m.Volume.Scratch, m.Volume.Scratch
+	m.USB, m.usb2 = m.Cluster.NewDisk("usb1"), m.Cluster.NewDisk("usb2")
 	m.Start()
 	time.Sleep(20 * time.Second)
 	return [2]*Volume{m.USB, m.usb2}

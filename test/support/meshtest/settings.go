@@ -189,7 +189,7 @@ func ProtectByPolicy(a, c *Member) {
 func (m *Member) AddToSecondPool(b *Member) string {
 	m.T.Helper()
 	b.Halt()
-	b.USB = NewVolume(b.Cluster.NewFake("usb"))
+	b.USB = b.Cluster.NewDisk("usb")
 	b.Start()
 	time.Sleep(20 * time.Second)
 	_, err := b.AllowPool(b.Ctx(), control.AllowPool{Pool: "usb", Appliance: m.Name})

@@ -15,7 +15,7 @@ func WithSecondPool(t *testing.T, test func(f *Cluster, a *Member)) {
 	WithUncheckedCluster(t, 1, func(f *Cluster) {
 		a := f.Nodes[0]
 		a.Halt()
-		a.USB = NewVolume(a.Cluster.NewFake("usb"))
+		a.USB = a.Cluster.NewDisk("usb")
 		a.Start()
 		a.NewShare("photos", map[string]string{"one": "1"})
 		test(f, a)

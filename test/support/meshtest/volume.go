@@ -47,9 +47,13 @@ type Volume struct {
 	corrupt    func(dir string) error // if set, alters the files of each opened snapshot
 }
 
-func NewVolume(fake *btrfstest.Fake) *Volume {
-	return &Volume{Fake: fake, Kept: &Checkpoints{Fake: fake, Begun: map[btrfs.UUID]streamPrefix{}}}
+// NewVolume returns a volume whose opened snapshots are deleted when the test ends.
+func (f *Cluster) NewVolume(fake *btrfstest.Fake) *Volume {
+	return &Volume{Fake: fake, Kept: &Checkpoints{Fake: fake, Begun: map[btrfs.UUID]streamPrefix{}}, Scratch: f.T.TempDir()}
 }
+
+// NewDisk returns a volume with an empty pool.
+func (f *Cluster) NewDisk(label string) *Volume { return f.NewVolume(f.NewFake(label)) }
 
 func (v *Volume) Open(at pools.Place) (*pools.Pool, error) {
 	v.mu.Lock()
