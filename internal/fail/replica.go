@@ -9,9 +9,9 @@ import (
 )
 
 // SnapshotModified reports that the newest snapshot changed after it was received.
-func SnapshotModified(replica, snapshot, reason string, fix hint.Hint) *problem.Error {
+func SnapshotModified(replica, snapshot, reason string, fix hint.List) *problem.Error {
 	return problem.Fail(problem.CodeReplicaDamaged,
-		"replica", replica, "snapshot", snapshot, "why", reason).Hint(fix)
+		"replica", replica, "snapshot", snapshot, "why", reason).Hint(fix...)
 }
 
 // ReplicaDiffers reports the differences that a verification found and the disks at fault.

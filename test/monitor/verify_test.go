@@ -88,6 +88,30 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 	})
 }
 
+func TestVerify_HintResumesAStoppedTaskFirst(t *testing.T) {
+	for resume, stop := range map[string]func(a *meshtest.Member, task string){
+		"handover tank:photos --undo": (*meshtest.Member).MustHandOver,
+		"task enable":                 meshtest.DisableTask,
+	} {
+		t.Run(resume, func(t *testing.T) {
+			meshtest.WithPair(t, 3600, func(f *meshtest.Cluster, a, b *meshtest.Member, task string) {
+				time.Sleep(5 * time.Second)
+				stop(a, task)
+				time.Sleep(time.Minute)
+				all := b.Committed(a, "photos")
+				b.Fake.Tamper(all[len(all)-1].Snapshot)
+				o := b.VerifyOne(control.Verify{})
+				if o.Error == nil {
+					f.T.Fatal("the modified copy has passed")
+				}
+				if got := o.Error.Hints.Strings(); len(got) != 2 || !strings.Contains(got[0], resume) || !strings.Contains(got[1], "--full") {
+					f.T.Errorf("the hints are %q", got)
+				}
+			})
+		})
+	}
+}
+
 //test:full
 func TestVerify_RunsOnSchedule(t *testing.T) {
 	meshtest.SkipIfRace(t)
@@ -158,7 +182,6 @@ func TestVerify_LocalTarget(t *testing.T) {
 			Share: "photos", To: "nas-a", Pool: "usb", EverySeconds: 3600,
 		})
 		time.Sleep(10 * time.Second)
-		a.USB.Scratch = a.Volume.Scratch
 		if o := a.VerifyOne(control.Verify{}); o.Error != nil {
 			f.T.Error(o.Error)
 		}

@@ -31,7 +31,7 @@ func (svc *Service) verifyWhole(ctx context.Context, r inventory.Replica, o *ope
 	}
 	isScheduled := m == repairUnreadable
 	errorsBefore := svc.checksumErrors(ctx, r.Pool)
-	result, compareErr := checkUnmodified(r)
+	result, compareErr := checkUnmodified(r, svc.writerOf(r))
 	if compareErr == nil && (svc.hasSource(r) || !isScheduled) {
 		result, compareErr = svc.verifyAndRepair(ctx, r, o, m)
 	}

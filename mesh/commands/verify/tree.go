@@ -41,7 +41,7 @@ func IsOfCopies(subject string) bool { return strings.HasSuffix(subject, copiesS
 // check checks a replica and its parts without reading their files. It fails if a newest snapshot is
 // modified or is known to be damaged.
 func (svc *Service) check(ctx context.Context, r inventory.Replica, scope Scope) (*Result, error) {
-	return svc.eachReplica(ctx, r, scope, compareOnly, Quick)
+	return svc.eachReplica(ctx, r, scope, compareOnly, func(one inventory.Replica) (*Result, error) { return Quick(one, svc.writerOf(one)) })
 }
 
 // startTree starts the work of m on a replica and its parts.

@@ -26,7 +26,7 @@ import (
 // verifyInVault hashes the source of a replica's newest snapshot against the vault's trees. Unless it is scheduled, it also
 // downloads the snapshot. The repair is the next run, which the resulting mark starts.
 func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *operation.Operation, m mode) (*Result, error) {
-	result, err := checkUnmodified(r)
+	result, err := checkUnmodified(r, svc.writerOf(r))
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"btrmesh/internal/problem"
 	"btrmesh/internal/quantity"
 	"btrmesh/internal/shell"
+	"btrmesh/internal/step"
 	"btrmesh/mesh/cluster/contact"
 	"btrmesh/mesh/cluster/peers"
 	"btrmesh/mesh/commands/restore"
@@ -142,8 +143,8 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 
 // Quick checks one replica without reading its files. It fails if the newest snapshot is modified, or if damage
 // is known.
-func Quick(r inventory.Replica) (*Result, error) {
-	v, err := checkUnmodified(r)
+func Quick(r inventory.Replica, writer inventory.Task) (*Result, error) {
+	v, err := checkUnmodified(r, writer)
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +172,7 @@ func knownDamage(r inventory.Replica, s model.Snapshot) error {
 
 // checkUnmodified checks that each snapshot is read-only and unchanged since it was received. Only a
 // fault in the newest is an error, because later runs neither repair nor need older ones.
-func checkUnmodified(r inventory.Replica) (*Result, error) {
+func checkUnmodified(r inventory.Replica, writer inventory.Task) (*Result, error) {
 	v := new(Result)
 	for _, s := range r.Snapshots {
 		if s.Problem == "" {
@@ -181,22 +182,36 @@ func checkUnmodified(r inventory.Replica) (*Result, error) {
 		v.Modified = append(v.Modified, ModifiedSnapshot{Name: s.Dir, Path: r.DataPath(s), Problem: s.Problem})
 	}
 	if newest := r.Newest(); newest.Problem != "" {
-		return nil, fail.SnapshotModified(r.Address, newest.Dir, newest.Problem, fullRunHint(r))
+		return nil, fail.SnapshotModified(r.Address, newest.Dir, newest.Problem, resendHints(r, writer))
 	}
 	return v, nil
 }
 
-// fullRunHint returns the command that sends the replica again in full.
-func fullRunHint(r inventory.Replica) hint.Hint {
+// writerOf returns the task that writes a replica, or the zero value if none is known.
+func (svc *Service) writerOf(r inventory.Replica) inventory.Task {
+	writer, _ := svc.Inventory.Current().Writer(r.Route())
+	return writer
+}
+
+// resendHints returns the commands that send a replica again in full. A task that has stopped must first be resumed.
+func resendHints(r inventory.Replica, writer inventory.Task) hint.List {
 	newest := r.Newest()
-	return hint.TaskRun.For(newest.Task).Switch("--full").On(newest.SourceName)
+	full := hint.TaskRun.For(newest.Task).Switch("--full").On(newest.SourceName)
+	switch {
+	case writer.Phase.InHandover():
+		return hint.List{step.UndoHandover(writer.PoolName + ":" + writer.ShareName).On(newest.SourceName), full}
+	case writer.Phase == task.Disabled && !writer.HasStoodDown():
+		return hint.List{hint.TaskEnable.For(writer.Name).On(newest.SourceName), full}
+	default:
+		return hint.List{full}
+	}
 }
 
 // compare compares the newest snapshot of a replica with the source and records the differences.
 func (svc *Service) compare(
 	ctx context.Context, r inventory.Replica, o *operation.Operation, m mode,
 ) (result *Result, found []digest.Difference, err error) {
-	if result, err = checkUnmodified(r); err != nil {
+	if result, err = checkUnmodified(r, svc.writerOf(r)); err != nil {
 		return nil, nil, err
 	}
 	pool, leave, err := svc.Pools.Look(ctx, r.Pool)
@@ -311,7 +326,7 @@ const maxFileHints = 3
 // repairErr is the reason why a repair failed, if one was tried.
 func (svc *Service) differences(r inventory.Replica, all []digest.Difference, suggestRepair bool, repairErr error) *problem.Error {
 	newest := r.Newest()
-	writer, _ := svc.Inventory.Current().Writer(r.Route())
+	writer := svc.writerOf(r)
 	isRelayed := writer.Kind == lifecycle.Relay
 	var found []string
 	var fault []phrase.Text
@@ -345,7 +360,7 @@ func (svc *Service) differences(r inventory.Replica, all []digest.Difference, su
 		fault = append(fault, phrase.Sprintf("the source is damaged on the disks of %s", newest.SourceName))
 		hints = append(hints, hint.Restore.For(newest.Task).With("--as", r.Share+"-restored").On(r.From))
 	default: // a full run cannot read a damaged source
-		hints = append(hints, fullRunHint(r))
+		hints = append(hints, resendHints(r, writer)...)
 	}
 	count := quantity.Count(int64(len(all)), "difference")
 	if len(all) >= maxDifferences {

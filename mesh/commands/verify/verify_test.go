@@ -20,11 +20,11 @@ func TestQuick_OnlyNewestSnapshotMustBeIntact(t *testing.T) {
 	var r inventory.Replica
 	r.Address, r.Snapshots = "photos@nas-a", []receive.Received{{Dir: "old", Problem: "writable"}, {Dir: "new"}}
 	r.Entries = []catalog.Entry{{}, {Condition: model.Intact}}
-	if got, err := Quick(r); err != nil || got.Unmodified != 1 || len(got.Modified) != 1 {
+	if got, err := Quick(r, inventory.Task{}); err != nil || got.Unmodified != 1 || len(got.Modified) != 1 {
 		t.Errorf("with a modified old snapshot: %+v, %v", got, err)
 	}
 	slices.Reverse(r.Snapshots)
-	if _, err := Quick(r); err == nil || problem.AsError(err).Code != problem.CodeReplicaDamaged {
+	if _, err := Quick(r, inventory.Task{}); err == nil || problem.AsError(err).Code != problem.CodeReplicaDamaged {
 		t.Errorf("with a modified newest snapshot: %v", err)
 	}
 }
