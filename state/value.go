@@ -2,9 +2,10 @@ package state
 
 import (
 	"fmt"
-	"reflect"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"btrmesh/internal/cbortime"
 )
 
 // valueVersion is the first byte of each value. A CBOR map with integer keys follows (RFC 8949,
@@ -73,7 +74,7 @@ func (c codec) decode(value []byte, v any) error {
 	if err := c.dec.Unmarshal(value[1:], v); err != nil {
 		return err
 	}
-	if err := checkTimes(reflect.ValueOf(v)); err != nil {
+	if err := cbortime.Check(v); err != nil {
 		return err
 	}
 	return unpackValue(v)

@@ -1,6 +1,10 @@
 package wire
 
-import "github.com/fxamacker/cbor/v2"
+import (
+	"github.com/fxamacker/cbor/v2"
+
+	"btrmesh/internal/cbortime"
+)
 
 // encode gives deterministic CBOR (CTAP2 rules): definite lengths, sorted
 // integer keys, times as RFC 3339 text in UTC with nanoseconds.
@@ -27,5 +31,8 @@ func decode(b []byte, v any) error {
 	if err != nil {
 		return err
 	}
-	return mode.Unmarshal(b, v)
+	if err := mode.Unmarshal(b, v); err != nil {
+		return err
+	}
+	return cbortime.Check(v)
 }

@@ -269,6 +269,8 @@ func TestParse_RejectsMalformedFrames(t *testing.T) {
 		"tag":               {TypeProgress, []byte{0xa1, 0x01, 0xc1, 0x05}},
 		"short token":       {typeOffer, must(map[int]any{1: "t", 5: "s", 16: []byte{1, 2}})},
 		"long uuid":         {TypeBegin, must(map[int]any{1: make([]byte, 17), 5: 1})},
+		"time after 9999":   {TypeBegin, must(map[int]int64{10: 1 << 40})},
+		"time before 0":     {TypeHave, must(map[int][]map[int]int64{1: {{3: -1 << 40}}})},
 		"negative bytes":    {TypeEnd, must(map[int]any{1: -1})},
 		"negative progress": {TypeProgress, must(map[int]any{1: -1})},
 		"too many held":     {TypeHave, must(Have{Snapshots: held})},

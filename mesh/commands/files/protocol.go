@@ -15,6 +15,7 @@ import (
 	"btrmesh/btrfs/filetree"
 	"btrmesh/certs"
 	"btrmesh/files/browse"
+	"btrmesh/internal/cbortime"
 	"btrmesh/stream/wire"
 )
 
@@ -84,10 +85,13 @@ func encode[T request | record](message T) ([]byte, error) {
 
 func decode[T request | record](data []byte) (message T, err error) {
 	mode, err := decMode()
-	if err == nil {
-		err = mode.Unmarshal(data, &message)
+	if err != nil {
+		return message, err
 	}
-	return message, err
+	if err := mode.Unmarshal(data, &message); err != nil {
+		return message, err
+	}
+	return message, cbortime.Check(&message)
 }
 
 // recordWriter writes the records of a response. It is a filetree.Sink.

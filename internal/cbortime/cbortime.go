@@ -1,4 +1,5 @@
-package state
+// Package cbortime checks the times in a value that was decoded from CBOR.
+package cbortime
 
 import (
 	"fmt"
@@ -9,8 +10,10 @@ import (
 // lastYear is the last that RFC 3339 can express.
 const lastYear = 9999
 
-// checkTimes fails if a decoded value has a time that cannot be written again. The decoder takes any number for Unix
-// seconds, so a damaged value would otherwise be read without an error, and fail at every update.
+// Check fails if decoded has a time that cannot be written again. The decoder takes any number for Unix seconds, so a
+// damaged record or message would otherwise be read without an error, and fail wherever it is stored or shown.
+func Check[T any](decoded T) error { return checkTimes(reflect.ValueOf(decoded)) }
+
 func checkTimes(v reflect.Value) (err error) {
 	switch kind := v.Kind(); {
 	case kind == reflect.Pointer:
