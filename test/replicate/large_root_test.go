@@ -16,7 +16,7 @@ import (
 	"btrmesh/test/support/testtier"
 )
 
-// startIdlePair gives a many tasks to b and a long history.
+// startIdlePair gives a many tasks to b, and a long history unless rows is zero.
 func startIdlePair(a, b *lab.Appliance, tasks, rows int) {
 	a.T.Helper()
 	a.Start()
@@ -33,7 +33,9 @@ func startIdlePair(a, b *lab.Appliance, tasks, rows int) {
 		})
 	})
 	a.Kill(syscall.SIGTERM)
-	seedHistory(a, tasks, rows)
+	if rows > 0 {
+		seedHistory(a, tasks, rows)
+	}
 	a.Start()
 }
 
@@ -53,17 +55,18 @@ func awaitQuiet(quiet time.Duration, appliances ...*lab.Appliance) {
 }
 
 // BenchmarkIdleTasks compares the CPU time of an appliance with 200 tasks that are not due with that of the previous release.
+// Only the current one gets a long history, because adding it would migrate the other's state.
 func BenchmarkIdleTasks(b *testing.B) {
-	start := func(program string) *lab.Appliance {
+	start := func(program string, rows int) *lab.Appliance {
 		l := lab.NewWithPoolSize(b, 8<<30, "nas-a", "nas-b")
 		for _, a := range l.Nodes {
 			a.Binary = program
 		}
-		startIdlePair(l.Nodes[0], l.Nodes[1], 200, 5000)
+		startIdlePair(l.Nodes[0], l.Nodes[1], 200, rows)
 		return l.Nodes[0]
 	}
-	previous := start(lab.PreviousRelease().Binary(b))
-	current := start(lab.Program(b))
+	previous := start(lab.PreviousRelease().Binary(b), 0)
+	current := start(lab.Program(b), 5000)
 	awaitQuiet(70*time.Second, previous, current)
 	currentBefore := current.ProcessorTime()
 	previousBefore := previous.ProcessorTime()
