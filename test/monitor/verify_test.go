@@ -104,7 +104,8 @@ func TestVerify_HintResumesAStoppedTaskFirst(t *testing.T) {
 				if o.Error == nil {
 					f.T.Fatal("the modified copy has passed")
 				}
-				if got := o.Error.Hints.Strings(); len(got) != 2 || !strings.Contains(got[0], resume) || !strings.Contains(got[1], "--full") {
+				got := o.Error.Hints.Strings()
+				if len(got) != 2 || !strings.Contains(got[0], resume) || !strings.Contains(got[1], "--full") {
 					f.T.Errorf("the hints are %q", got)
 				}
 			})
