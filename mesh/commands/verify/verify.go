@@ -198,7 +198,7 @@ func resendHints(r inventory.Replica, writer inventory.Task) hint.List {
 	newest := r.Newest()
 	full := hint.TaskRun.For(newest.Task).Switch("--full").On(newest.SourceName)
 	switch {
-	case writer.Phase.InHandover():
+	case writer.IsSendingLast(), writer.HasSentLast():
 		return hint.List{step.UndoHandover(writer.PoolName + ":" + writer.ShareName).On(newest.SourceName), full}
 	case writer.Phase == task.Disabled && !writer.HasStoodDown():
 		return hint.List{hint.TaskEnable.For(writer.Name).On(newest.SourceName), full}
